@@ -3,6 +3,7 @@ package apiclient
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"iter"
@@ -12,7 +13,6 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/openapi/volumeops"
 )
 
 // contentTime is how long a server may send or take no content. It waits up to two minutes for the
@@ -111,15 +111,13 @@ func setQuery[T comparable](query url.Values, name string, value T) {
 	}
 }
 
-// generated returns the server and the connections of the generated client.
-func (v *Volumes) generated() *volumeops.Client {
-	c, _ := v.jobs.api.ClientInterface.(*volumeops.Client) // VolumeOps has made it
-	return c
-}
-
 // request returns a request for a path below /v1/volumes.
 func (v *Volumes) request(ctx context.Context, method string, path []string, query url.Values, header http.Header) (*http.Request, error) {
-	at := strings.TrimSuffix(v.generated().Server, "/") + "/v1/volumes"
+	c, ok := v.api.ClientInterface.(*openapi.Client)
+	if !ok {
+		return nil, errors.New("downloads and uploads need the client of Client.API or openapi.NewClientWithResponses")
+	}
+	at := strings.TrimSuffix(c.Server, "/") + "/v1/volumes"
 	for _, name := range path {
 		at += "/" + url.PathEscape(name)
 	}
@@ -132,7 +130,7 @@ func (v *Volumes) request(ctx context.Context, method string, path []string, que
 }
 
 func (v *Volumes) send(r *http.Request) (*http.Response, error) {
-	c := v.generated()
+	c, _ := v.api.ClientInterface.(*openapi.Client) // request has checked it
 	for _, edit := range c.RequestEditors {
 		if err := edit(r.Context(), r); err != nil {
 			return nil, err

@@ -12,28 +12,7 @@ import (
 
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/openapi/volumeops"
 )
-
-// VolumeOps returns the client of the operations in package volumeops. It sends its requests as
-// api does. api must come from [Client.API] or [openapi.NewClientWithResponses].
-func VolumeOps(api *openapi.ClientWithResponses) *volumeops.ClientWithResponses {
-	out := &volumeops.Client{Client: foreignClient{}}
-	if c, ok := api.ClientInterface.(*openapi.Client); ok {
-		out.Server, out.Client = c.Server, c.Client
-		for _, edit := range c.RequestEditors {
-			out.RequestEditors = append(out.RequestEditors, volumeops.RequestEditorFn(edit))
-		}
-	}
-	return &volumeops.ClientWithResponses{ClientInterface: out}
-}
-
-// foreignClient stands for a program's own implementation of openapi.ClientInterface.
-type foreignClient struct{}
-
-func (foreignClient) Do(*http.Request) (*http.Response, error) {
-	return nil, fmt.Errorf("%w: the API client is not the generated client", ErrNoJobs)
-}
 
 // ErrNoJobs means that the cluster can't take the job now, and that no job was created: a server
 // or the volume's gateway is too old, or etcd has just been restored.
@@ -47,11 +26,11 @@ const jobPatience = 2 * time.Minute
 
 // Jobs creates and follows jobs. It is safe for concurrent use.
 type Jobs struct {
-	api *volumeops.ClientWithResponses
+	api *openapi.ClientWithResponses
 }
 
-// NewJobs returns the jobs of the cluster that api addresses; see [VolumeOps].
-func NewJobs(api *openapi.ClientWithResponses) *Jobs { return &Jobs{VolumeOps(api)} }
+// NewJobs returns the jobs of the cluster that api addresses.
+func NewJobs(api *openapi.ClientWithResponses) *Jobs { return &Jobs{api} }
 
 // Start creates a job and returns it without waiting. ifMatch is the ETag that the volume must
 // have, or "". The job may have ended already; see [JobError].
@@ -75,7 +54,7 @@ func (j *Jobs) Start(ctx context.Context, r openapi.JobRequest, ifMatch string) 
 
 // lacksJobs reports whether a 404 comes from a server without jobs. Servers with jobs name the
 // preference that they have applied in every answer of this route.
-func lacksJobs(rsp *volumeops.CreateJobResponse) bool {
+func lacksJobs(rsp *openapi.CreateJobResponse) bool {
 	return rsp.HTTPResponse.Header.Get("Preference-Applied") == ""
 }
 

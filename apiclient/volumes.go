@@ -25,7 +25,7 @@ type Volumes struct {
 	progress func(*openapi.Job)
 }
 
-// NewVolumes returns the volumes of the cluster that api addresses; see [VolumeOps]. Each method
+// NewVolumes returns the volumes of the cluster that api addresses. Each method
 // calls progress, unless nil, when its job exists, and about once a second until the job ends.
 func NewVolumes(api *openapi.ClientWithResponses, progress func(*openapi.Job)) *Volumes {
 	return &Volumes{api, NewJobs(api), progress}

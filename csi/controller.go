@@ -36,10 +36,6 @@ type Controller struct {
 	// Shares lets many nodes write to a file system. If it is nil, the controller refuses that.
 	Shares Shares
 
-	// Run runs a command of `graven volume`, if Volumes is nil. There are no group snapshots then.
-	//
-	// Deprecated: Set Volumes.
-	Run func(ctx context.Context, args ...string) error
 	// Fence opens and closes a volume's log as the gateway of a listed host would. If it is nil, a node can write until the next one opens the volume.
 	// No job can do this: an agent never takes the log from a gateway with a lease, and a gateway gives up its clients only for another host.
 	Fence func(ctx context.Context, v *openapi.Volume, host, entryID string) error
@@ -218,7 +214,7 @@ func (c *Controller) ControllerExpandVolume(ctx context.Context, r *spec.Control
 		return nil, err
 	}
 	if size > v.SizeBytes {
-		err = c.change().resize(ctx, v.VolumeID, size)
+		err = c.jobs().resize(ctx, v.VolumeID, size)
 	}
 	return &spec.ControllerExpandVolumeResponse{
 		CapacityBytes: max(size, v.SizeBytes), NodeExpansionRequired: !claim.IsShare(r.GetVolumeId()),
@@ -241,7 +237,7 @@ func (c *Controller) DeleteVolume(ctx context.Context, r *spec.DeleteVolumeReque
 }
 
 func (c *Controller) delete(ctx context.Context, v *openapi.Volume) error {
-	if c.isShared(v) && v.Publication != nil {
+	if isShared(v) && v.Publication != nil {
 		if err := c.unshare(ctx, v); err != nil {
 			return err
 		}
@@ -256,9 +252,9 @@ func (c *Controller) delete(ctx context.Context, v *openapi.Volume) error {
 		return err
 	}
 	if len(kept) > 0 && v.State != openapi.VolumeDeleting {
-		return c.change().rename(ctx, v.VolumeID, deletedPrefix+v.Name)
+		return c.jobs().rename(ctx, v.VolumeID, deletedPrefix+v.Name)
 	}
-	return c.change().delete(ctx, v.VolumeID, true)
+	return c.jobs().delete(ctx, v.VolumeID, true)
 }
 
 // reap deletes a volume that has stayed only for snapshots, and has none. While it has some, its
@@ -275,12 +271,12 @@ func (c *Controller) reap(ctx context.Context, id string) error {
 	case err != nil:
 		return err
 	case len(kept) == 0:
-		return c.change().delete(ctx, v.VolumeID, true)
+		return c.jobs().delete(ctx, v.VolumeID, true)
 	case v.SizeBytes > blockSize && v.State != openapi.VolumeDeleting:
 		if err := c.unprotect(ctx, v); err != nil {
 			return err
 		}
-		return c.change().empty(ctx, v.VolumeID)
+		return c.jobs().empty(ctx, v.VolumeID)
 	}
 	return nil
 }

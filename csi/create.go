@@ -54,7 +54,7 @@ func (c *Controller) CreateVolume(ctx context.Context, r *spec.CreateVolumeReque
 	}
 	v, err := c.find(ctx, name)
 	if err == nil && v != nil && (v.State == openapi.VolumeDeleting || v.ClonedFrom != nil && !v.ClonedFrom.Held) { // an earlier call was cut off
-		v, err = nil, c.change().delete(ctx, v.VolumeID, false)
+		v, err = nil, c.jobs().delete(ctx, v.VolumeID, false)
 	}
 	var warnings []string
 	isNew := err == nil && v == nil
@@ -104,7 +104,7 @@ func (c *Controller) settle(
 	err := c.modify(ctx, v, rates, protection)
 	if isNew && (openapi.IsProblem(err, openapi.ProblemInvalidRequest) ||
 		openapi.IsProblem(err, openapi.ProblemForeignLog)) {
-		return cmp.Or(c.change().delete(ctx, v.VolumeID, false), err)
+		return cmp.Or(c.jobs().delete(ctx, v.VolumeID, false), err)
 	}
 	return err
 }
@@ -162,7 +162,7 @@ func (c *Controller) create(ctx context.Context, name string, r *spec.CreateVolu
 		if err := c.removeSnapshot(ctx, from.volume.VolumeID, from.snapshot); err != nil { // of an earlier call
 			return nil, err
 		}
-		if err := c.change().createSnapshot(ctx, origin); err != nil {
+		if err := c.jobs().createSnapshot(ctx, origin); err != nil {
 			return nil, err
 		}
 	}
@@ -187,7 +187,7 @@ func (c *Controller) complete(ctx context.Context, v *openapi.Volume, r *spec.Cr
 	if v.SizeBytes < sizes.GetRequiredBytes() { // a clone grows after it is made
 		size, err := c.sizeFor(sizes, 0)
 		if err == nil {
-			v.SizeBytes, err = size, c.change().resize(ctx, v.VolumeID, size)
+			v.SizeBytes, err = size, c.jobs().resize(ctx, v.VolumeID, size)
 		}
 		if err != nil {
 			return err

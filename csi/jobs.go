@@ -16,7 +16,7 @@ import (
 	"github.com/gravenio/graven/volume/manage"
 )
 
-// jobs implements volumes with the cluster's jobs, which gateways and agents do. The library does
+// jobs changes volumes with the cluster's jobs, which gateways and agents do. The library does
 // the work if the cluster has no jobs, or if a job has no other owner.
 type jobs struct {
 	library
@@ -67,7 +67,7 @@ func (j jobs) rename(ctx context.Context, id, name string) error {
 	if v.Stores[0].URL != apicall.ClusterStore {
 		return j.library.rename(ctx, id, name)
 	}
-	_, err = apicall.Checked(j.api.RenameVolumeWithResponse(ctx, id, openapi.RenameVolumeRequest{Name: name}))
+	_, err = apicall.Checked(j.api.RenameVolumeWithResponse(ctx, id, nil, openapi.RenameVolumeRequest{Name: name}))
 	return err
 }
 

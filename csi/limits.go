@@ -11,7 +11,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/volumes/limits"
 	"github.com/gravenio/graven/openapi"
 )
@@ -49,7 +48,7 @@ func (c *Controller) limit(ctx context.Context, v *openapi.Volume, change limits
 		return err
 	}
 	body := openapi.SetVolumeLimitsRequest(to)
-	_, err = checked(apiclient.ManageOps(c.API).SetVolumeLimitsWithResponse(ctx, v.VolumeID, body))
+	_, err = checked(c.API.SetVolumeLimitsWithResponse(ctx, v.VolumeID, nil, body))
 	if openapi.IsProblem(err, openapi.ProblemNotFound) {
 		return status.Errorf(codes.Unavailable, "%s; limits need API servers of 0.10.0 or later", err)
 	}
@@ -71,7 +70,7 @@ func (c *Controller) modify(
 		return c.limit(ctx, v, change)
 	}
 	body := openapi.UpdateVolumeRequest{Policies: p.Policies, Together: p.Together, Limits: limits.Patch(to)}
-	_, err = checked(apiclient.ManageOps(c.API).UpdateVolumeWithResponse(ctx, v.VolumeID, nil, body))
+	_, err = checked(c.API.UpdateVolumeWithResponse(ctx, v.VolumeID, nil, body))
 	return err
 }
 

@@ -7,7 +7,6 @@ import (
 	spec "github.com/container-storage-interface/spec/lib/go/csi"
 	"google.golang.org/grpc/codes"
 
-	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/manage"
 )
@@ -43,7 +42,7 @@ func TestLimitsAndQuotas(t *testing.T) {
 	has(openapi.VolumeLimits{BytesPerSecond: 1 << 20, BurstSeconds: 10})
 
 	quota := openapi.SetQuotaRequest{SizeBytes: 1 << 20}
-	get(checked(apiclient.ManageOps(o.API).SetQuotaWithResponse(ctx, openapi.QuotaOwner, r.Name, quota)))(t)
+	get(checked(o.API.SetQuotaWithResponse(ctx, openapi.QuotaOwner, r.Name, quota)))(t)
 	get(d.m.Set(ctx, r.Name, manage.SetOptions{Owner: &openapi.SetLogOwnerRequest{Owner: r.Name}}))(t)
 	d.gets(codes.ResourceExhausted)(d.ControllerExpandVolume(ctx, &spec.ControllerExpandVolumeRequest{
 		VolumeId: r.Name, CapacityRange: &spec.CapacityRange{RequiredBytes: 2 << 20},

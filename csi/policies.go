@@ -42,7 +42,7 @@ func (c *Controller) protectionOf(
 
 	r.Policies, r.Together = change.Policies, change.Together
 	for _, name := range *cmp.Or(r.Policies, new([]string)) {
-		_, err := checked(apiclient.ManageOps(c.API).GetPolicyWithResponse(ctx, name))
+		_, err := checked(c.API.GetPolicyWithResponse(ctx, name))
 		if openapi.IsProblem(err, openapi.ProblemNotFound) || !schedule.IsName(name) {
 			return r, status.Errorf(codes.InvalidArgument,
 				"the class names the policy %.80q, which does not exist: create it with `graven policy set`", name)
@@ -64,7 +64,7 @@ func asksForTheDefaultPolicy(r *spec.CreateVolumeRequest) bool {
 
 func (c *Controller) protect(ctx context.Context, v *openapi.Volume, r openapi.SetProtectionRequest) (err error) {
 	if r != (openapi.SetProtectionRequest{}) {
-		_, err = checked(apiclient.ManageOps(c.API).SetProtectionWithResponse(ctx, v.VolumeID, r))
+		_, err = checked(c.API.SetProtectionWithResponse(ctx, v.VolumeID, nil, r))
 	}
 	return err
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/google/uuid"
 	"google.golang.org/grpc/codes"
 
-	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/manage"
@@ -31,7 +30,7 @@ func TestPolicyOfAClass(t *testing.T) {
 	d.gets(codes.InvalidArgument)(d.CreateVolume(ctx, r))
 	isGone()
 	daily := openapi.SetPolicyRequest{EverySeconds: 86400, KeepLast: 1}
-	get(checked(apiclient.ManageOps(o.API).SetPolicyWithResponse(ctx, policy, daily)))(t)
+	get(checked(o.API.SetPolicyWithResponse(ctx, policy, daily)))(t)
 	get(d.CreateVolume(ctx, r))(t)
 	await.Until(t, "the policy's snapshot", func() bool { return get(d.m.Find(ctx, r.Name))(t).SnapshotCount > 0 })
 	want := "shop/db-0:" + cmp.Or(fsOf(r.GetVolumeCapabilities()[0]), "block")
@@ -47,7 +46,7 @@ func TestPolicyOfAClass(t *testing.T) {
 		t.Errorf("the volume has %+v", p)
 	}
 	get(d.DeleteVolume(ctx, &spec.DeleteVolumeRequest{VolumeId: r.Name}))(t)
-	if left := get(checked(apiclient.ManageOps(o.API).GetPolicyWithResponse(ctx,
+	if left := get(checked(o.API.GetPolicyWithResponse(ctx,
 		policy)))(t); left.JSON200.Volumes > 0 {
 		t.Error("the policy's snapshot has kept the volume")
 	}

@@ -59,7 +59,7 @@ func (c *Controller) ControllerPublishVolume(ctx context.Context, r *spec.Contro
 	if claim.IsShare(r.GetVolumeId()) {
 		return c.publishShare(ctx, v.Name)
 	}
-	if c.isShared(v) {
+	if isShared(v) {
 		return &spec.ControllerPublishVolumeResponse{}, c.admit(ctx, v, host, r.GetVolumeCapability())
 	}
 	now, err := c.hostsOf(ctx, v)
@@ -69,9 +69,9 @@ func (c *Controller) ControllerPublishVolume(ctx context.Context, r *spec.Contro
 	switch hosts := publishedOn(now.Hosts); {
 	case slices.Contains(hosts, host):
 	case len(hosts) == 0:
-		err = c.change().addHost(ctx, v.VolumeID, host, openapi.HostTakeover)
+		err = c.jobs().addHost(ctx, v.VolumeID, host, openapi.HostTakeover)
 	case len(hosts) == 1 && migrates(r.GetVolumeCapability()):
-		err = c.change().addHost(ctx, v.VolumeID, host, openapi.HostJoin)
+		err = c.jobs().addHost(ctx, v.VolumeID, host, openapi.HostJoin)
 	default:
 		err = status.Errorf(codes.FailedPrecondition, "volume %s is published to %s", v.Name, strings.Join(hosts, " and "))
 	}
@@ -97,7 +97,7 @@ func (c *Controller) ControllerUnpublishVolume(ctx context.Context, r *spec.Cont
 
 // unpublish removes the hosts that leave. It fences the last gateway if that was on one of them, unless a host stays, whose gateway does that.
 func (c *Controller) unpublish(ctx context.Context, v *openapi.Volume, leaves func(host string) bool) error {
-	if c.isShared(v) && v.Publication != nil {
+	if isShared(v) && v.Publication != nil {
 		return c.evict(ctx, v, leaves)
 	}
 	now, err := c.hostsOf(ctx, v)
@@ -114,11 +114,11 @@ func (c *Controller) unpublish(ctx context.Context, v *openapi.Volume, leaves fu
 		if err := c.Fence(ctx, v, nowhere, r.EntryID); err != nil {
 			return err
 		}
-		return c.change().removeHost(ctx, v.VolumeID, r.EntryID)
+		return c.jobs().removeHost(ctx, v.VolumeID, r.EntryID)
 	}
 	for _, h := range now.Hosts {
 		if err == nil && leaves(h.Host) {
-			err = c.change().removeHost(ctx, v.VolumeID, h.EntryID)
+			err = c.jobs().removeHost(ctx, v.VolumeID, h.EntryID)
 		}
 	}
 	return err

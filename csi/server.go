@@ -59,8 +59,6 @@ func Serve(ctx context.Context, ln net.Listener, o Options) error {
 	if o.Controller != nil {
 		spec.RegisterControllerServer(g, o.Controller)
 		spec.RegisterSnapshotMetadataServer(g, &metadata{c: o.Controller})
-	}
-	if o.Controller != nil && s.hasGroups() {
 		spec.RegisterGroupControllerServer(g, &groups{c: o.Controller})
 	}
 	if o.Node != nil {
@@ -73,9 +71,6 @@ func Serve(ctx context.Context, ln net.Listener, o Options) error {
 	}
 	return nil
 }
-
-// hasGroups reports whether the driver takes group snapshots. A node names the controller's services, too.
-func (s *server) hasGroups() bool { return s.Controller == nil || s.Controller.Volumes != nil }
 
 func (s *server) call(ctx context.Context, req any, method string, f grpc.UnaryHandler) (any, error) {
 	subjects := changedBy(req)
@@ -201,9 +196,7 @@ func (s *server) GetPluginCapabilities(context.Context, *spec.GetPluginCapabilit
 	}}}
 	services := []spec.PluginCapability_Service_Type{
 		spec.PluginCapability_Service_CONTROLLER_SERVICE, spec.PluginCapability_Service_VOLUME_ACCESSIBILITY_CONSTRAINTS, spec.PluginCapability_Service_SNAPSHOT_METADATA_SERVICE,
-	}
-	if s.hasGroups() {
-		services = append(services, spec.PluginCapability_Service_GROUP_CONTROLLER_SERVICE)
+		spec.PluginCapability_Service_GROUP_CONTROLLER_SERVICE,
 	}
 	for _, t := range services {
 		all = append(all, &spec.PluginCapability{Type: &spec.PluginCapability_Service_{Service: &spec.PluginCapability_Service{Type: t}}})

@@ -3,7 +3,6 @@ package csi
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 	"strings"
 
@@ -11,7 +10,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/settings"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/manage"
@@ -21,9 +19,6 @@ import (
 func (c *Controller) wantsSharing(r *spec.CreateVolumeRequest) (bool, error) {
 	text := r.GetParameters()["shared"]
 	isOn, err := settings.ParseBool(cmp.Or(strings.TrimSpace(text), "no"))
-	if isOn && c.Volumes == nil {
-		err = errors.New("this controller can't share volumes")
-	}
 	if err != nil {
 		return false, status.Errorf(codes.InvalidArgument, "the StorageClass has the parameter shared with the value %.80q: %s", text, err)
 	}
@@ -31,8 +26,8 @@ func (c *Controller) wantsSharing(r *spec.CreateVolumeRequest) (bool, error) {
 	return isOn && slices.ContainsFunc(wanted, migrates) && !slices.ContainsFunc(wanted, wantsShare), nil
 }
 
-func (c *Controller) isShared(v *openapi.Volume) bool {
-	return c.Volumes != nil && v.Clients != nil && v.Clients.Shared
+func isShared(v *openapi.Volume) bool {
+	return v.Clients != nil && v.Clients.Shared
 }
 
 func (c *Controller) admit(ctx context.Context, v *openapi.Volume, host string, want *spec.VolumeCapability) error {
@@ -48,7 +43,7 @@ func (c *Controller) admit(ctx context.Context, v *openapi.Volume, host string, 
 
 // evict fences the nodes that leave, unless they have disconnected. It repeats an eviction, which may be unconfirmed.
 func (c *Controller) evict(ctx context.Context, v *openapi.Volume, leaves func(host string) bool) error {
-	rsp, err := checked(apiclient.VolumeOps(c.API).GetVolumeClientsWithResponse(ctx, v.VolumeID))
+	rsp, err := checked(c.API.GetVolumeClientsWithResponse(ctx, v.VolumeID))
 	if err != nil {
 		return err
 	}

@@ -36,7 +36,7 @@ func (c *Controller) reconcile(ctx context.Context, v *openapi.Volume) error {
 		return nil
 	}
 	why := "`graven volume reconcile " + v.Name + "` finds them"
-	if c.Volumes != nil && v.State != openapi.VolumeServed && v.Stores[0].URL != apicall.ClusterStore {
+	if v.State != openapi.VolumeServed && v.Stores[0].URL != apicall.ClusterStore {
 		r, err := c.Volumes.Reconcile(ctx, v.VolumeID)
 		if err == nil {
 			*v = r.Record
@@ -146,7 +146,7 @@ func (c *Controller) CreateSnapshot(ctx context.Context, r *spec.CreateSnapshotR
 	if err != nil {
 		return nil, err
 	}
-	if err := c.change().createSnapshot(ctx, manage.SnapshotName{Volume: v.Name, Snapshot: name}); err != nil {
+	if err := c.jobs().createSnapshot(ctx, manage.SnapshotName{Volume: v.Name, Snapshot: name}); err != nil {
 		return nil, err
 	}
 	_, s, err := c.snapshot(ctx, v.VolumeID+"@"+name)
@@ -164,7 +164,7 @@ func (c *Controller) removeSnapshot(ctx context.Context, volume, name string) er
 	if err != nil {
 		return err
 	}
-	return c.change().deleteSnapshot(ctx, manage.SnapshotName{Volume: v.Name, Snapshot: s.Name})
+	return c.jobs().deleteSnapshot(ctx, manage.SnapshotName{Volume: v.Name, Snapshot: s.Name})
 }
 
 // DeleteSnapshot implements the CSI.

@@ -10,34 +10,11 @@ import (
 	"github.com/gravenio/graven/volume/manage"
 )
 
-// volumes changes volumes for a Controller.
-type volumes interface {
-	// create makes an empty volume, or a clone unless from is zero. It returns warnings.
-	create(ctx context.Context, name string, size int64, from manage.SnapshotName, class map[string]string) ([]string, error)
-	resize(ctx context.Context, id string, size int64) error
-	// empty shrinks a disk to one block.
-	empty(ctx context.Context, id string) error
-	rename(ctx context.Context, id, name string) error
-	delete(ctx context.Context, id string, withSnapshots bool) error
-	createSnapshot(ctx context.Context, name manage.SnapshotName) error
-	deleteSnapshot(ctx context.Context, name manage.SnapshotName) error
-	addHost(ctx context.Context, id, host string, action openapi.HostAction) error
-	removeHost(ctx context.Context, id, entryID string) error
-}
-
-func (c *Controller) change() volumes {
-	if c.Volumes == nil {
-		return commands(c.Run)
-	}
-	return c.jobs()
-}
-
-// jobs needs c.Volumes.
 func (c *Controller) jobs() jobs {
 	return jobs{library{c.Volumes, cmp.Or(c.Logger, slog.Default())}, c.API}
 }
 
-// library implements volumes with package manage, and logs the warnings of the operations.
+// library changes volumes with package manage, and logs the warnings of the operations.
 type library struct {
 	m   *manage.Manager
 	log *slog.Logger

@@ -24,8 +24,8 @@ func (c *Controller) createAcrossZones(
 	ctx context.Context, name string, size int64, from manage.SnapshotName, class map[string]string,
 ) ([]string, error) {
 	o, err := optionsOf(class)
-	if err != nil || class[domainKey] != "" || c.Volumes == nil { // create reports a wrong class
-		return c.change().create(ctx, name, size, from, class)
+	if err != nil || class[domainKey] != "" { // create reports a wrong class
+		return c.jobs().create(ctx, name, size, from, class)
 	}
 	agents, err := c.agents(ctx)
 	if err != nil {
@@ -36,14 +36,14 @@ func (c *Controller) createAcrossZones(
 	if spreads {
 		zoned := maps.Clone(class)
 		zoned[domainKey] = string(openapi.DomainZone)
-		warnings, err := c.change().create(ctx, name, size, from, zoned)
+		warnings, err := c.jobs().create(ctx, name, size, from, zoned)
 		if !openapi.IsProblem(err, openapi.ProblemNoPlacement) {
 			return warnings, err
 		}
 		whyNot = "too few zones have room for it"
 	}
 
-	warnings, err := c.change().create(ctx, name, size, from, class)
+	warnings, err := c.jobs().create(ctx, name, size, from, class)
 	if err == nil && whyNot != "" {
 		c.jobs().warn(name, notSpread+whyNot)
 		warnings = append(warnings, notSpread+whyNot)

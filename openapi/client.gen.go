@@ -141,6 +141,31 @@ type ClientInterface interface {
 	// Corresponds with PUT /v1/daemons/{daemon_id} (the `RegisterDaemon` operationId).
 	RegisterDaemon(ctx context.Context, daemonID DaemonRef, body RegisterDaemonJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
 
+	// ForgetDisk Remove a former store disk from the cluster's list
+	//
+	// No volume may have a copy on the disk, and its daemon must no longer offer it. No file is deleted.
+	//
+	// Corresponds with DELETE /v1/daemons/{daemon_id}/disks/{number} (the `ForgetDisk` operationId).
+	ForgetDisk(ctx context.Context, daemonID DaemonRef, number DiskNumber, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// DrainDiskWithBody Begin or end the drain of one store disk
+	//
+	// A draining disk gets no new copies, and its copies move to other disks. The drain also ends when the disk is replaced.
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with PUT /v1/daemons/{daemon_id}/disks/{number} (the `DrainDisk` operationId).
+	DrainDiskWithBody(ctx context.Context, daemonID DaemonRef, number DiskNumber, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// DrainDisk Begin or end the drain of one store disk
+	//
+	// A draining disk gets no new copies, and its copies move to other disks. The drain also ends when the disk is replaced.
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with PUT /v1/daemons/{daemon_id}/disks/{number} (the `DrainDisk` operationId).
+	DrainDisk(ctx context.Context, daemonID DaemonRef, number DiskNumber, body DrainDiskJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
+
 	// DrainDaemon Drain a daemon, which moves its replicas to other daemons and places no new replicas on it
 	//
 	// The daemon stays in this state until it is undrained. Tasks move its replicas one by one, within the limits, and the volumes' gateways move
@@ -169,6 +194,53 @@ type ClientInterface interface {
 	//
 	// Corresponds with POST /v1/daemons/{daemon_id}/heartbeat (the `HeartbeatDaemon` operationId).
 	HeartbeatDaemon(ctx context.Context, daemonID DaemonRef, body HeartbeatDaemonJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// EndMaintenance End the maintenance of a daemon
+	//
+	// If the daemon has been down for the grace time, rebuilds start at once. Gateways don't move back. Without a maintenance, nothing changes.
+	//
+	// Corresponds with DELETE /v1/daemons/{daemon_id}/maintenance (the `EndMaintenance` operationId).
+	EndMaintenance(ctx context.Context, daemonID DaemonRef, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// BeginMaintenanceWithBody Put a daemon into maintenance for a limited time
+	//
+	// The gateways of published volumes move to other agents. The daemon keeps its replicas and copies, and gets new ones only if
+	// no other daemon can take them. While it is down, they are not rebuilt, unless their log or volume loses another replica or copy.
+	// The maintenance ends by itself. A repeated request sets a new end.
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with PUT /v1/daemons/{daemon_id}/maintenance (the `BeginMaintenance` operationId).
+	BeginMaintenanceWithBody(ctx context.Context, daemonID DaemonRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// BeginMaintenance Put a daemon into maintenance for a limited time
+	//
+	// The gateways of published volumes move to other agents. The daemon keeps its replicas and copies, and gets new ones only if
+	// no other daemon can take them. While it is down, they are not rebuilt, unless their log or volume loses another replica or copy.
+	// The maintenance ends by itself. A repeated request sets a new end.
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with PUT /v1/daemons/{daemon_id}/maintenance (the `BeginMaintenance` operationId).
+	BeginMaintenance(ctx context.Context, daemonID DaemonRef, body BeginMaintenanceJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// AnnounceProxyWithBody Announce an NBD proxy, and get the published volumes
+	//
+	// An agent with `--nbd-listen` keeps such a request open. The announcement ends with the daemon's lease.
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with PUT /v1/daemons/{daemon_id}/proxy (the `AnnounceProxy` operationId).
+	AnnounceProxyWithBody(ctx context.Context, daemonID DaemonRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// AnnounceProxy Announce an NBD proxy, and get the published volumes
+	//
+	// An agent with `--nbd-listen` keeps such a request open. The announcement ends with the daemon's lease.
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with PUT /v1/daemons/{daemon_id}/proxy (the `AnnounceProxy` operationId).
+	AnnounceProxy(ctx context.Context, daemonID DaemonRef, body AnnounceProxyJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
 
 	// ReportStoreWithBody Report the disk that a daemon offers for copies of volumes
 	//
@@ -205,6 +277,28 @@ type ClientInterface interface {
 	// Corresponds with POST /v1/daemons/{daemon_id}/undrain (the `UndrainDaemon` operationId).
 	UndrainDaemon(ctx context.Context, daemonID DaemonRef, params *UndrainDaemonParams, reqEditors ...RequestEditorFn) (*http.Response, error)
 
+	// ListDestinations List the destinations of notifications, and the silences
+	//
+	// A destination is a file on the API servers' hosts, which `graven notify add` writes. The API neither takes nor
+	// returns its secrets.
+	//
+	// Corresponds with GET /v1/destinations (the `ListDestinations` operationId).
+	ListDestinations(ctx context.Context, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// ForgetDestination Forget a destination that no API server has
+	//
+	// This ends its alarm, and drops its waiting messages. A destination whose file a server has appears again.
+	//
+	// Corresponds with DELETE /v1/destinations/{destination} (the `ForgetDestination` operationId).
+	ForgetDestination(ctx context.Context, destination PolicyName, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// TestDestination Send a test message
+	//
+	// The API server that gets the request sends the message, and waits for up to 8 s. Silences don't apply.
+	//
+	// Corresponds with POST /v1/destinations/{destination}/test (the `TestDestination` operationId).
+	TestDestination(ctx context.Context, destination PolicyName, reqEditors ...RequestEditorFn) (*http.Response, error)
+
 	// GetEvents Follow changes as server-sent events
 	//
 	// Each event has its kind in the `event:` line, an `Event` object in the `data:` line, and in the `id:` line the
@@ -234,6 +328,103 @@ type ClientInterface interface {
 	//
 	// Corresponds with GET /v1/history (the `GetHistory` operationId).
 	GetHistory(ctx context.Context, params *GetHistoryParams, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// ClaimJobWithBody Wait for a job, and become its owner
+	//
+	// Agents and gateways keep such a request open. The owner renews its claim with reports, and sends the header
+	// `Graven-Job: JOB_ID.CLAIM_ID` with every other request that it makes for the job. With that header the owner passes the
+	// job's lock, and an agent has the rights of the job's creator on the job's volumes. After the claim has ended, such a
+	// request is refused with 409 `job-lost`.
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with POST /v1/job-claims (the `ClaimJob` operationId).
+	ClaimJobWithBody(ctx context.Context, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// ClaimJob Wait for a job, and become its owner
+	//
+	// Agents and gateways keep such a request open. The owner renews its claim with reports, and sends the header
+	// `Graven-Job: JOB_ID.CLAIM_ID` with every other request that it makes for the job. With that header the owner passes the
+	// job's lock, and an agent has the rights of the job's creator on the job's volumes. After the claim has ended, such a
+	// request is refused with 409 `job-lost`.
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with POST /v1/job-claims (the `ClaimJob` operationId).
+	ClaimJob(ctx context.Context, body ClaimJobJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// ListJobs List jobs, the newest first
+	//
+	// A job that has ended is listed for at least a day, unless 10,000 newer jobs have ended.
+	//
+	// Corresponds with GET /v1/jobs (the `ListJobs` operationId).
+	ListJobs(ctx context.Context, params *ListJobsParams, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// CreateJobWithBody Create, snapshot, clone, resize, roll back, flatten, move, check or delete a volume
+	//
+	// The server checks the caller's rights and records the job. The job then outlives the client, the server and its owner.
+	// The server waits for the job's end for 5 seconds, or as long as `Prefer` says. If the job fails in that time, the answer
+	// is the job's problem, with `job_id`.
+	//
+	// The jobs of a volume run in the order of their arrival, with one `flatten`, `move` or `check` beside them. `JobRequest`
+	// says which kinds are exclusive: they are refused while the volume has a
+	// gateway, a guest or another job, and no gateway can open the volume until they have ended.
+	//
+	// `If-Match` takes the volume's `ETag`. Send it with an exclusive job: a restore of etcd forgets idempotency keys, but
+	// changes all ETags, so a repeated request can't destroy later writes.
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with POST /v1/jobs (the `CreateJob` operationId).
+	CreateJobWithBody(ctx context.Context, params *CreateJobParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// CreateJob Create, snapshot, clone, resize, roll back, flatten, move, check or delete a volume
+	//
+	// The server checks the caller's rights and records the job. The job then outlives the client, the server and its owner.
+	// The server waits for the job's end for 5 seconds, or as long as `Prefer` says. If the job fails in that time, the answer
+	// is the job's problem, with `job_id`.
+	//
+	// The jobs of a volume run in the order of their arrival, with one `flatten`, `move` or `check` beside them. `JobRequest`
+	// says which kinds are exclusive: they are refused while the volume has a
+	// gateway, a guest or another job, and no gateway can open the volume until they have ended.
+	//
+	// `If-Match` takes the volume's `ETag`. Send it with an exclusive job: a restore of etcd forgets idempotency keys, but
+	// changes all ETags, so a repeated request can't destroy later writes.
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with POST /v1/jobs (the `CreateJob` operationId).
+	CreateJob(ctx context.Context, params *CreateJobParams, body CreateJobJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// CancelJob Cancel or abandon a job
+	//
+	// A job that no owner has begun is cancelled at once. The owner of a stoppable job (see `JobRequest`) is told to stop, and the job is
+	// cancelled when the owner has stopped. Any other job that has begun may have changed the volume, and can only be abandoned.
+	// The job's creator, the volume's owners and admins may call this.
+	//
+	// Corresponds with DELETE /v1/jobs/{job_id} (the `CancelJob` operationId).
+	CancelJob(ctx context.Context, jobID JobRef, params *CancelJobParams, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// GetJob Get a job, or wait for its end
+	//
+	// With `Prefer`, the server waits for the job's end. A job that has failed is answered with 200, and has a `problem`.
+	//
+	// Corresponds with GET /v1/jobs/{job_id} (the `GetJob` operationId).
+	GetJob(ctx context.Context, jobID JobRef, params *GetJobParams, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// ReportJobWithBody Renew the claim on a job, and report the job's progress or its end
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with POST /v1/jobs/{job_id}/report (the `ReportJob` operationId).
+	ReportJobWithBody(ctx context.Context, jobID JobRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// ReportJob Renew the claim on a job, and report the job's progress or its end
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with POST /v1/jobs/{job_id}/report (the `ReportJob` operationId).
+	ReportJob(ctx context.Context, jobID JobRef, body ReportJobJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
 
 	// ListJournal List the journal's entries, the newest first
 	//
@@ -475,6 +666,13 @@ type ClientInterface interface {
 	// Corresponds with POST /v1/logs/{log}/replicas (the `ChangeReplicas` operationId).
 	ChangeReplicas(ctx context.Context, log LogRef, body ChangeReplicasJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
 
+	// ListMasterKeys List the master keys, and the volumes that need them
+	//
+	// The list has the keys in this server's folder, and all keys that volumes need. The server tries each of these.
+	//
+	// Corresponds with GET /v1/master-keys (the `ListMasterKeys` operationId).
+	ListMasterKeys(ctx context.Context, reqEditors ...RequestEditorFn) (*http.Response, error)
+
 	// ListOperators List the control plane's tasks, ordered by ID
 	//
 	// Lists the tasks that run, those that ended within the last hours, and of the planned ones those that are next.
@@ -536,10 +734,158 @@ type ClientInterface interface {
 	// Corresponds with GET /v1/placements (the `GetPlacement` operationId).
 	GetPlacement(ctx context.Context, params *GetPlacementParams, reqEditors ...RequestEditorFn) (*http.Response, error)
 
+	// ListPolicies List the policies for snapshots and backups
+	//
+	// Corresponds with GET /v1/policies (the `ListPolicies` operationId).
+	ListPolicies(ctx context.Context, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// DeletePolicy Delete a policy
+	//
+	// Its snapshots and backups stay.
+	//
+	// Corresponds with DELETE /v1/policies/{policy} (the `DeletePolicy` operationId).
+	DeletePolicy(ctx context.Context, policy PolicyName, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// GetPolicy Get a policy
+	//
+	// Corresponds with GET /v1/policies/{policy} (the `GetPolicy` operationId).
+	GetPolicy(ctx context.Context, policy PolicyName, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// SetPolicyWithBody Create or replace a policy
+	//
+	// The policy takes a snapshot of each of its volumes once in each interval, and backs it up if it names a
+	// target. It deletes its own snapshots and backups that no count keeps, so a lower count takes effect at once.
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with PUT /v1/policies/{policy} (the `SetPolicy` operationId).
+	SetPolicyWithBody(ctx context.Context, policy PolicyName, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// SetPolicy Create or replace a policy
+	//
+	// The policy takes a snapshot of each of its volumes once in each interval, and backs it up if it names a
+	// target. It deletes its own snapshots and backups that no count keeps, so a lower count takes effect at once.
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with PUT /v1/policies/{policy} (the `SetPolicy` operationId).
+	SetPolicy(ctx context.Context, policy PolicyName, body SetPolicyJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// ListQuotas List the quotas and their use, ordered by kind and name
+	//
+	// Corresponds with GET /v1/quotas (the `ListQuotas` operationId).
+	ListQuotas(ctx context.Context, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// DeleteQuota Remove a quota
+	//
+	// Corresponds with DELETE /v1/quotas/{kind}/{name} (the `DeleteQuota` operationId).
+	DeleteQuota(ctx context.Context, kind QuotaKind, name string, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// GetQuota Get a quota and its use
+	//
+	// Corresponds with GET /v1/quotas/{kind}/{name} (the `GetQuota` operationId).
+	GetQuota(ctx context.Context, kind QuotaKind, name string, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// SetQuotaWithBody Create or replace the quota of an owner or a group
+	//
+	// A quota refuses to create, grow or give away a volume beyond it, with `quota-exceeded`. It refuses no write,
+	// snapshot, rollback or adoption. A quota below the present use is accepted, and is `exceeded`.
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with PUT /v1/quotas/{kind}/{name} (the `SetQuota` operationId).
+	SetQuotaWithBody(ctx context.Context, kind QuotaKind, name string, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// SetQuota Create or replace the quota of an owner or a group
+	//
+	// A quota refuses to create, grow or give away a volume beyond it, with `quota-exceeded`. It refuses no write,
+	// snapshot, rollback or adoption. A quota below the present use is accepted, and is `exceeded`.
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with PUT /v1/quotas/{kind}/{name} (the `SetQuota` operationId).
+	SetQuota(ctx context.Context, kind QuotaKind, name string, body SetQuotaJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// PlanRecovery Plan a restore, or a switch of sites
+	//
+	// The plan gives each volume a verdict with its reason, and each group one moment. It changes nothing: post the
+	// [jobs](#operation/createJob) for the verdicts with the state `planned`. The commands `graven backup restore`,
+	// `graven backup follow`, `graven volume promote` and `graven volume demote` follow the same plan.
+	//
+	// Corresponds with GET /v1/recovery-plan (the `PlanRecovery` operationId).
+	PlanRecovery(ctx context.Context, params *PlanRecoveryParams, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// EndSilence End a silence
+	//
+	// Corresponds with DELETE /v1/silences/{kind} (the `EndSilence` operationId).
+	EndSilence(ctx context.Context, kind string, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// BeginSilenceWithBody Withhold notifications for a limited time
+	//
+	// An incident that still lasts when the silence ends is told then. The ends of incidents that were told are sent
+	// all the same, and heartbeats go on. A repeated request sets a new end.
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with PUT /v1/silences/{kind} (the `BeginSilence` operationId).
+	BeginSilenceWithBody(ctx context.Context, kind string, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// BeginSilence Withhold notifications for a limited time
+	//
+	// An incident that still lasts when the silence ends is told then. The ends of incidents that were told are sent
+	// all the same, and heartbeats go on. A repeated request sets a new end.
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with PUT /v1/silences/{kind} (the `BeginSilence` operationId).
+	BeginSilence(ctx context.Context, kind string, body BeginSilenceJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// GetSpace Sum up the space on the cluster's own disks
+	//
+	// The figures follow the daemons' reports, which are up to 30 seconds old. The list of daemons has each disk.
+	//
+	// Corresponds with GET /v1/space (the `GetSpace` operationId).
+	GetSpace(ctx context.Context, reqEditors ...RequestEditorFn) (*http.Response, error)
+
 	// GetStatus Show a summary of the cluster and its alarms
 	//
 	// Corresponds with GET /v1/status (the `GetStatus` operationId).
 	GetStatus(ctx context.Context, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// ListTargets List the backup targets
+	//
+	// A target is a file on the agents' hosts. The cluster knows only its name.
+	//
+	// Corresponds with GET /v1/targets (the `ListTargets` operationId).
+	ListTargets(ctx context.Context, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// ListBackups List the backups in a target
+	//
+	// An agent that has the target's file reads the list, so it includes deleted volumes and those of other
+	// clusters. A client gets the backups of the volumes that it owned at the time, and an admin gets all.
+	//
+	// Corresponds with GET /v1/targets/{target}/backups (the `ListBackups` operationId).
+	ListBackups(ctx context.Context, target PolicyName, params *ListBackupsParams, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// ClaimTransferWithBody Wait for a download or an upload, or accept one
+	//
+	// Agents and gateways keep such a request open. The answer offers a transfer. The caller then listens on a port, and repeats
+	// the request with `accept`. The first caller gets the transfer: the server that has the client's request connects to that port.
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with POST /v1/transfer-claims (the `ClaimTransfer` operationId).
+	ClaimTransferWithBody(ctx context.Context, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// ClaimTransfer Wait for a download or an upload, or accept one
+	//
+	// Agents and gateways keep such a request open. The answer offers a transfer. The caller then listens on a port, and repeats
+	// the request with `accept`. The first caller gets the transfer: the server that has the client's request connects to that port.
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with POST /v1/transfer-claims (the `ClaimTransfer` operationId).
+	ClaimTransfer(ctx context.Context, body ClaimTransferJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
 
 	// ListVolumes List the volumes, ordered by name or by another column
 	//
@@ -593,6 +939,28 @@ type ClientInterface interface {
 	// Corresponds with GET /v1/volumes/{volume} (the `GetVolume` operationId).
 	GetVolume(ctx context.Context, volume VolumeRef, reqEditors ...RequestEditorFn) (*http.Response, error)
 
+	// UpdateVolumeWithBody Change a volume's name, size, limits, policies, copies or owner
+	//
+	// The server changes all settings in one transaction, or none. Growth is a job: the server checks the settings, lets the
+	// disk grow, and then changes the settings. After a 202, the settings have changed, and only the job can still fail.
+	// The body may also be declared as `application/merge-patch+json`.
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with PATCH /v1/volumes/{volume} (the `UpdateVolume` operationId).
+	UpdateVolumeWithBody(ctx context.Context, volume VolumeRef, params *UpdateVolumeParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// UpdateVolume Change a volume's name, size, limits, policies, copies or owner
+	//
+	// The server changes all settings in one transaction, or none. Growth is a job: the server checks the settings, lets the
+	// disk grow, and then changes the settings. After a 202, the settings have changed, and only the job can still fail.
+	// The body may also be declared as `application/merge-patch+json`.
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with PATCH /v1/volumes/{volume} (the `UpdateVolume` operationId).
+	UpdateVolume(ctx context.Context, volume VolumeRef, params *UpdateVolumeParams, body UpdateVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
+
 	// VolumeArrivedWithBody Report that a volume has been copied completely to its new store
 	//
 	// The volume's gateway sends this request when all objects are in the last store in `stores`. The other store is added to `former_stores`. The
@@ -612,6 +980,39 @@ type ClientInterface interface {
 	//
 	// Corresponds with POST /v1/volumes/{volume}/arrived (the `VolumeArrived` operationId).
 	VolumeArrived(ctx context.Context, volume VolumeRef, body VolumeArrivedJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// ListVolumeBackups List the backups of a volume
+	//
+	// Agents read the targets in which the cluster knows backups of the volume, and those of its policies. For a deleted
+	// volume, [ask the target](#operation/listBackups).
+	//
+	// Corresponds with GET /v1/volumes/{volume}/backups (the `ListVolumeBackups` operationId).
+	ListVolumeBackups(ctx context.Context, volume VolumeRef, params *ListVolumeBackupsParams, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// GetVolumeClients List the clients of a published volume
+	//
+	// The answer is read from etcd, so it is never out of date.
+	//
+	// Corresponds with GET /v1/volumes/{volume}/clients (the `GetVolumeClients` operationId).
+	GetVolumeClients(ctx context.Context, volume VolumeRef, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// ChangeVolumeClientWithBody Evict, admit or name a client of a published volume
+	//
+	// The request succeeds when the gateway has confirmed the change. No request of a client that has lost the disk takes effect after that.
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with POST /v1/volumes/{volume}/clients (the `ChangeVolumeClient` operationId).
+	ChangeVolumeClientWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// ChangeVolumeClient Evict, admit or name a client of a published volume
+	//
+	// The request succeeds when the gateway has confirmed the change. No request of a client that has lost the disk takes effect after that.
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with POST /v1/volumes/{volume}/clients (the `ChangeVolumeClient` operationId).
+	ChangeVolumeClient(ctx context.Context, volume VolumeRef, body ChangeVolumeClientJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
 
 	// ChangeCopiesWithBody Get access to a volume's copies on the cluster's own disks, and change their list
 	//
@@ -638,6 +1039,90 @@ type ClientInterface interface {
 	//
 	// Corresponds with POST /v1/volumes/{volume}/copies (the `ChangeCopies` operationId).
 	ChangeCopies(ctx context.Context, volume VolumeRef, body ChangeCopiesJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// MoveCopyWithBody Move a copy of a volume to another daemon's disk
+	//
+	// Starts a [task](#operation/getOperator) of the kind `move-copy`, also while tasks are paused. The old copy is removed when the new copy
+	// is complete. While the task runs, a repeated request returns it.
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with POST /v1/volumes/{volume}/copies/move (the `MoveCopy` operationId).
+	MoveCopyWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// MoveCopy Move a copy of a volume to another daemon's disk
+	//
+	// Starts a [task](#operation/getOperator) of the kind `move-copy`, also while tasks are paused. The old copy is removed when the new copy
+	// is complete. While the task runs, a repeated request returns it.
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with POST /v1/volumes/{volume}/copies/move (the `MoveCopy` operationId).
+	MoveCopy(ctx context.Context, volume VolumeRef, body MoveCopyJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// SetCopyPolicyWithBody Change how many copies a volume has, and whether they follow its gateway
+	//
+	// The volume's gateway, or an agent, adds or removes a copy in the background. The volume's origins and clones keep their numbers.
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with PUT /v1/volumes/{volume}/copies/policy (the `SetCopyPolicy` operationId).
+	SetCopyPolicyWithBody(ctx context.Context, volume VolumeRef, params *SetCopyPolicyParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// SetCopyPolicy Change how many copies a volume has, and whether they follow its gateway
+	//
+	// The volume's gateway, or an agent, adds or removes a copy in the background. The volume's origins and clones keep their numbers.
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with PUT /v1/volumes/{volume}/copies/policy (the `SetCopyPolicy` operationId).
+	SetCopyPolicy(ctx context.Context, volume VolumeRef, params *SetCopyPolicyParams, body SetCopyPolicyJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// VolumeFlattenedWithBody Report that a clone no longer shares objects, and release its origins
+	//
+	// The writer of the volume's log sends this request at the end of a flatten, after it has registered a checkpoint that names no
+	// object of another volume. The volume is then no longer a clone. The request changes nothing for a volume that is not a clone.
+	//
+	// If the volume is the last clone of a deleted origin, the answer names that origin in `empty_origin`. The writer removes the origin's
+	// objects from the folder or the bucket, and repeats the request with `emptied_origin`, until the answer names no origin.
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with POST /v1/volumes/{volume}/flattened (the `VolumeFlattened` operationId).
+	VolumeFlattenedWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// VolumeFlattened Report that a clone no longer shares objects, and release its origins
+	//
+	// The writer of the volume's log sends this request at the end of a flatten, after it has registered a checkpoint that names no
+	// object of another volume. The volume is then no longer a clone. The request changes nothing for a volume that is not a clone.
+	//
+	// If the volume is the last clone of a deleted origin, the answer names that origin in `empty_origin`. The writer removes the origin's
+	// objects from the folder or the bucket, and repeats the request with `emptied_origin`, until the answer names no origin.
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with POST /v1/volumes/{volume}/flattened (the `VolumeFlattened` operationId).
+	VolumeFlattened(ctx context.Context, volume VolumeRef, body VolumeFlattenedJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// ReserveGrowthWithBody Reserve a larger size in the quotas of a volume's owner and groups
+	//
+	// A process that has the volume open asks before it grows the disk, as an import does. The size counts until the
+	// process closes the volume. Jobs and `resizeVolume` need no such request.
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with PUT /v1/volumes/{volume}/growth (the `ReserveGrowth` operationId).
+	ReserveGrowthWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// ReserveGrowth Reserve a larger size in the quotas of a volume's owner and groups
+	//
+	// A process that has the volume open asks before it grows the disk, as an import does. The size counts until the
+	// process closes the volume. Jobs and `resizeVolume` need no such request.
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with PUT /v1/volumes/{volume}/growth (the `ReserveGrowth` operationId).
+	ReserveGrowth(ctx context.Context, volume VolumeRef, body ReserveGrowthJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
 
 	// GetVolumeHosts Get a volume's list of hosts, or wait until it changes
 	//
@@ -695,6 +1180,85 @@ type ClientInterface interface {
 	// Corresponds with PUT /v1/volumes/{volume}/hosts/{entry_id} (the `AnnounceGateway` operationId).
 	AnnounceGateway(ctx context.Context, volume VolumeRef, entryID UUID, body AnnounceGatewayJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
 
+	// RecordVolumeKeysWithBody Record the wrapped keys of a volume's registered checkpoint
+	//
+	// The volume needs no other master key afterwards. A request with `plaintext` records only that.
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with PUT /v1/volumes/{volume}/keys (the `RecordVolumeKeys` operationId).
+	RecordVolumeKeysWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// RecordVolumeKeys Record the wrapped keys of a volume's registered checkpoint
+	//
+	// The volume needs no other master key afterwards. A request with `plaintext` records only that.
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with PUT /v1/volumes/{volume}/keys (the `RecordVolumeKeys` operationId).
+	RecordVolumeKeys(ctx context.Context, volume VolumeRef, body RecordVolumeKeysJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// RewrapVolumeKeysWithBody Wrap a volume's data keys with another master key
+	//
+	// A step of the job `rewrap`. The volume needs both master keys until `recordVolumeKeys`.
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with POST /v1/volumes/{volume}/keys/rewrap (the `RewrapVolumeKeys` operationId).
+	RewrapVolumeKeysWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// RewrapVolumeKeys Wrap a volume's data keys with another master key
+	//
+	// A step of the job `rewrap`. The volume needs both master keys until `recordVolumeKeys`.
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with POST /v1/volumes/{volume}/keys/rewrap (the `RewrapVolumeKeys` operationId).
+	RewrapVolumeKeys(ctx context.Context, volume VolumeRef, body RewrapVolumeKeysJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// UnwrapVolumeKeysWithBody Get the data keys of an encrypted volume
+	//
+	// Only for the volume's owners, and only over TLS or loopback.
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with POST /v1/volumes/{volume}/keys/unwrap (the `UnwrapVolumeKeys` operationId).
+	UnwrapVolumeKeysWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// UnwrapVolumeKeys Get the data keys of an encrypted volume
+	//
+	// Only for the volume's owners, and only over TLS or loopback.
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with POST /v1/volumes/{volume}/keys/unwrap (the `UnwrapVolumeKeys` operationId).
+	UnwrapVolumeKeys(ctx context.Context, volume VolumeRef, body UnwrapVolumeKeysJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// GetVolumeLimits Get a volume's limits on IOPS and bandwidth
+	//
+	// Corresponds with GET /v1/volumes/{volume}/limits (the `GetVolumeLimits` operationId).
+	GetVolumeLimits(ctx context.Context, volume VolumeRef, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// SetVolumeLimitsWithBody Replace a volume's limits on IOPS and bandwidth
+	//
+	// A gateway that serves the volume applies the limits at once. An absent member removes that limit, so `{}`
+	// removes all. Gateways before 0.10.0 ignore limits. A clone inherits only locked limits.
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with PUT /v1/volumes/{volume}/limits (the `SetVolumeLimits` operationId).
+	SetVolumeLimitsWithBody(ctx context.Context, volume VolumeRef, params *SetVolumeLimitsParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// SetVolumeLimits Replace a volume's limits on IOPS and bandwidth
+	//
+	// A gateway that serves the volume applies the limits at once. An absent member removes that limit, so `{}`
+	// removes all. Gateways before 0.10.0 ignore limits. A clone inherits only locked limits.
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with PUT /v1/volumes/{volume}/limits (the `SetVolumeLimits` operationId).
+	SetVolumeLimits(ctx context.Context, volume VolumeRef, params *SetVolumeLimitsParams, body SetVolumeLimitsJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
+
 	// ReplaceVolumeLogWithBody Give a volume a new, empty log
 	//
 	// Use this when all replicas of a volume's log are lost. Writes that only these replicas had are permanently lost, even if the replicas return:
@@ -722,6 +1286,34 @@ type ClientInterface interface {
 	//
 	// Corresponds with POST /v1/volumes/{volume}/log (the `ReplaceVolumeLog` operationId).
 	ReplaceVolumeLog(ctx context.Context, volume VolumeRef, params *ReplaceVolumeLogParams, body ReplaceVolumeLogJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// UnmapVolume End a host's mapping
+	//
+	// The request succeeds when the gateway has confirmed the change. No command of the host takes effect after that.
+	// The volume stays published. It is no error if the volume is not mapped to the host.
+	//
+	// Corresponds with DELETE /v1/volumes/{volume}/mappings/{host} (the `UnmapVolume` operationId).
+	UnmapVolume(ctx context.Context, volume VolumeRef, host string, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// MapVolumeWithBody Give a host a volume by NVMe/TCP
+	//
+	// The request publishes the volume, and makes the host its client. It succeeds when the gateway has confirmed that.
+	// A repetition returns the same mapping, with its key. [The volume's clients](#operation/getVolumeClients) list the mappings.
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with PUT /v1/volumes/{volume}/mappings/{host} (the `MapVolume` operationId).
+	MapVolumeWithBody(ctx context.Context, volume VolumeRef, host string, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// MapVolume Give a host a volume by NVMe/TCP
+	//
+	// The request publishes the volume, and makes the host its client. It succeeds when the gateway has confirmed that.
+	// A repetition returns the same mapping, with its key. [The volume's clients](#operation/getVolumeClients) list the mappings.
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with PUT /v1/volumes/{volume}/mappings/{host} (the `MapVolume` operationId).
+	MapVolume(ctx context.Context, volume VolumeRef, host string, body MapVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
 
 	// MoveVolumeWithBody Move a volume to another store while it is used
 	//
@@ -756,7 +1348,7 @@ type ClientInterface interface {
 	// Takes any type of body and a specified content type.
 	//
 	// Corresponds with PUT /v1/volumes/{volume}/name (the `RenameVolume` operationId).
-	RenameVolumeWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+	RenameVolumeWithBody(ctx context.Context, volume VolumeRef, params *RenameVolumeParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
 
 	// RenameVolume Give a volume another name
 	//
@@ -765,7 +1357,115 @@ type ClientInterface interface {
 	// Takes a body of the `application/json` content type.
 	//
 	// Corresponds with PUT /v1/volumes/{volume}/name (the `RenameVolume` operationId).
-	RenameVolume(ctx context.Context, volume VolumeRef, body RenameVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
+	RenameVolume(ctx context.Context, volume VolumeRef, params *RenameVolumeParams, body RenameVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// GetProtection Get a volume's policies, role and newest backups
+	//
+	// Corresponds with GET /v1/volumes/{volume}/protection (the `GetProtection` operationId).
+	GetProtection(ctx context.Context, volume VolumeRef, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// SetProtectionWithBody Change a volume's policies
+	//
+	// A policy that is taken away leaves its snapshots and backups. A clone does not inherit policies.
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with PATCH /v1/volumes/{volume}/protection (the `SetProtection` operationId).
+	SetProtectionWithBody(ctx context.Context, volume VolumeRef, params *SetProtectionParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// SetProtection Change a volume's policies
+	//
+	// A policy that is taken away leaves its snapshots and backups. A clone does not inherit policies.
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with PATCH /v1/volumes/{volume}/protection (the `SetProtection` operationId).
+	SetProtection(ctx context.Context, volume VolumeRef, params *SetProtectionParams, body SetProtectionJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// ReportProtectionWithBody Report a volume's newest backup, or its role
+	//
+	// For the owners of jobs, and for commands that use a target themselves.
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with POST /v1/volumes/{volume}/protection/report (the `ReportProtection` operationId).
+	ReportProtectionWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// ReportProtection Report a volume's newest backup, or its role
+	//
+	// For the owners of jobs, and for commands that use a target themselves.
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with POST /v1/volumes/{volume}/protection/report (the `ReportProtection` operationId).
+	ReportProtection(ctx context.Context, volume VolumeRef, body ReportProtectionJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// UnpublishVolume Stop serving a volume over the network
+	//
+	// The gateway stores the writes that only the log has, and exits. It is no error if the volume is not published.
+	//
+	// Corresponds with DELETE /v1/volumes/{volume}/publication (the `UnpublishVolume` operationId).
+	UnpublishVolume(ctx context.Context, volume VolumeRef, params *UnpublishVolumeParams, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// PublishVolumeWithBody Serve a volume over the network
+	//
+	// An agent with `--nbd-listen` runs the gateway, and another agent takes over if that one is lost, drained or stopped.
+	// The server waits up to 5 seconds for the gateway. Repeat the request until `state` is `serving`.
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with PUT /v1/volumes/{volume}/publication (the `PublishVolume` operationId).
+	PublishVolumeWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// PublishVolume Serve a volume over the network
+	//
+	// An agent with `--nbd-listen` runs the gateway, and another agent takes over if that one is lost, drained or stopped.
+	// The server waits up to 5 seconds for the gateway. Repeat the request until `state` is `serving`.
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with PUT /v1/volumes/{volume}/publication (the `PublishVolume` operationId).
+	PublishVolume(ctx context.Context, volume VolumeRef, body PublishVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// ReportPublicationWithBody Report as the gateway of a published volume
+	//
+	// The gateway keeps such a request open. It sends the header `Graven-Publication: VOLUME_ID.ENTRY_ID` with its other requests,
+	// and then has the rights of the volume's owner as far as a gateway needs them.
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with POST /v1/volumes/{volume}/publication/report (the `ReportPublication` operationId).
+	ReportPublicationWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// ReportPublication Report as the gateway of a published volume
+	//
+	// The gateway keeps such a request open. It sends the header `Graven-Publication: VOLUME_ID.ENTRY_ID` with its other requests,
+	// and then has the rights of the volume's owner as far as a gateway needs them.
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with POST /v1/volumes/{volume}/publication/report (the `ReportPublication` operationId).
+	ReportPublication(ctx context.Context, volume VolumeRef, body ReportPublicationJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// ReconcileVolumeWithBody Report what a volume's store has, after a restore of etcd
+	//
+	// The server registers the clones that it does not know, so that nothing removes their objects. If the volume is `unreconciled`, the
+	// server also records the other `differences`.
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with POST /v1/volumes/{volume}/reconcile (the `ReconcileVolume` operationId).
+	ReconcileVolumeWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// ReconcileVolume Report what a volume's store has, after a restore of etcd
+	//
+	// The server registers the clones that it does not know, so that nothing removes their objects. If the volume is `unreconciled`, the
+	// server also records the other `differences`.
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with POST /v1/volumes/{volume}/reconcile (the `ReconcileVolume` operationId).
+	ReconcileVolume(ctx context.Context, volume VolumeRef, body ReconcileVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
 
 	// ReportVolumeWithBody Report how full a volume is and what is wrong with its store
 	//
@@ -795,7 +1495,7 @@ type ClientInterface interface {
 	// Takes any type of body and a specified content type.
 	//
 	// Corresponds with POST /v1/volumes/{volume}/resize (the `ResizeVolume` operationId).
-	ResizeVolumeWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+	ResizeVolumeWithBody(ctx context.Context, volume VolumeRef, params *ResizeVolumeParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
 
 	// ResizeVolume Grow or shrink a volume, or change its block size
 	//
@@ -807,7 +1507,7 @@ type ClientInterface interface {
 	// Takes a body of the `application/json` content type.
 	//
 	// Corresponds with POST /v1/volumes/{volume}/resize (the `ResizeVolume` operationId).
-	ResizeVolume(ctx context.Context, volume VolumeRef, body ResizeVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
+	ResizeVolume(ctx context.Context, volume VolumeRef, params *ResizeVolumeParams, body ResizeVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
 
 	// RetireVolume Delete a volume whose clones stay
 	//
@@ -817,6 +1517,24 @@ type ClientInterface interface {
 	//
 	// Corresponds with POST /v1/volumes/{volume}/retire (the `RetireVolume` operationId).
 	RetireVolume(ctx context.Context, volume VolumeRef, params *RetireVolumeParams, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// RollbackVolumeWithBody Roll an idle volume back to a snapshot
+	//
+	// All writes since the snapshot are lost, and newer snapshots stay. This is an exclusive [job](#operation/createJob).
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with POST /v1/volumes/{volume}/rollback (the `RollbackVolume` operationId).
+	RollbackVolumeWithBody(ctx context.Context, volume VolumeRef, params *RollbackVolumeParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// RollbackVolume Roll an idle volume back to a snapshot
+	//
+	// All writes since the snapshot are lost, and newer snapshots stay. This is an exclusive [job](#operation/createJob).
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with POST /v1/volumes/{volume}/rollback (the `RollbackVolume` operationId).
+	RollbackVolume(ctx context.Context, volume VolumeRef, params *RollbackVolumeParams, body RollbackVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
 
 	// NextSnapshotTaskWithBody Report a volume's snapshots, and wait for the next task
 	//
@@ -872,7 +1590,19 @@ type ClientInterface interface {
 	// The volume's gateway deletes the snapshot, or else an agent. The store's space is freed later.
 	//
 	// Corresponds with DELETE /v1/volumes/{volume}/snapshots/{snapshot} (the `DeleteSnapshot` operationId).
-	DeleteSnapshot(ctx context.Context, volume VolumeRef, snapshot SnapshotRef, reqEditors ...RequestEditorFn) (*http.Response, error)
+	DeleteSnapshot(ctx context.Context, volume VolumeRef, snapshot SnapshotRef, params *DeleteSnapshotParams, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// GetSnapshot Show a snapshot of a volume
+	//
+	// Corresponds with GET /v1/volumes/{volume}/snapshots/{snapshot} (the `GetSnapshot` operationId).
+	GetSnapshot(ctx context.Context, volume VolumeRef, snapshot SnapshotRef, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// ListSnapshotChanges List the extents of a snapshot that hold data, or that have changed since an older snapshot
+	//
+	// The extents are in ascending order, and consist of blocks of 4 KiB. A block that was written again with the same data may be listed.
+	//
+	// Corresponds with GET /v1/volumes/{volume}/snapshots/{snapshot}/changes (the `ListSnapshotChanges` operationId).
+	ListSnapshotChanges(ctx context.Context, volume VolumeRef, snapshot SnapshotRef, params *ListSnapshotChangesParams, reqEditors ...RequestEditorFn) (*http.Response, error)
 
 	// MoveVolumeStoreWithBody Record where a volume's store is now
 	//
@@ -1018,6 +1748,61 @@ func (c *Client) RegisterDaemon(ctx context.Context, daemonID DaemonRef, body Re
 	return c.Client.Do(req)
 }
 
+// ForgetDisk Remove a former store disk from the cluster's list
+//
+// No volume may have a copy on the disk, and its daemon must no longer offer it. No file is deleted.
+//
+// Corresponds with DELETE /v1/daemons/{daemon_id}/disks/{number} (the `ForgetDisk` operationId).
+func (c *Client) ForgetDisk(ctx context.Context, daemonID DaemonRef, number DiskNumber, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewForgetDiskRequest(c.Server, daemonID, number)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// DrainDiskWithBody Begin or end the drain of one store disk
+//
+// A draining disk gets no new copies, and its copies move to other disks. The drain also ends when the disk is replaced.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with PUT /v1/daemons/{daemon_id}/disks/{number} (the `DrainDisk` operationId).
+func (c *Client) DrainDiskWithBody(ctx context.Context, daemonID DaemonRef, number DiskNumber, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewDrainDiskRequestWithBody(c.Server, daemonID, number, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// DrainDisk Begin or end the drain of one store disk
+//
+// A draining disk gets no new copies, and its copies move to other disks. The drain also ends when the disk is replaced.
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with PUT /v1/daemons/{daemon_id}/disks/{number} (the `DrainDisk` operationId).
+func (c *Client) DrainDisk(ctx context.Context, daemonID DaemonRef, number DiskNumber, body DrainDiskJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewDrainDiskRequest(c.Server, daemonID, number, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
 // DrainDaemon Drain a daemon, which moves its replicas to other daemons and places no new replicas on it
 //
 // The daemon stays in this state until it is undrained. Tasks move its replicas one by one, within the limits, and the volumes' gateways move
@@ -1067,6 +1852,103 @@ func (c *Client) HeartbeatDaemonWithBody(ctx context.Context, daemonID DaemonRef
 // Corresponds with POST /v1/daemons/{daemon_id}/heartbeat (the `HeartbeatDaemon` operationId).
 func (c *Client) HeartbeatDaemon(ctx context.Context, daemonID DaemonRef, body HeartbeatDaemonJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
 	req, err := NewHeartbeatDaemonRequest(c.Server, daemonID, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// EndMaintenance End the maintenance of a daemon
+//
+// If the daemon has been down for the grace time, rebuilds start at once. Gateways don't move back. Without a maintenance, nothing changes.
+//
+// Corresponds with DELETE /v1/daemons/{daemon_id}/maintenance (the `EndMaintenance` operationId).
+func (c *Client) EndMaintenance(ctx context.Context, daemonID DaemonRef, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewEndMaintenanceRequest(c.Server, daemonID)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// BeginMaintenanceWithBody Put a daemon into maintenance for a limited time
+//
+// The gateways of published volumes move to other agents. The daemon keeps its replicas and copies, and gets new ones only if
+// no other daemon can take them. While it is down, they are not rebuilt, unless their log or volume loses another replica or copy.
+// The maintenance ends by itself. A repeated request sets a new end.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with PUT /v1/daemons/{daemon_id}/maintenance (the `BeginMaintenance` operationId).
+func (c *Client) BeginMaintenanceWithBody(ctx context.Context, daemonID DaemonRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewBeginMaintenanceRequestWithBody(c.Server, daemonID, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// BeginMaintenance Put a daemon into maintenance for a limited time
+//
+// The gateways of published volumes move to other agents. The daemon keeps its replicas and copies, and gets new ones only if
+// no other daemon can take them. While it is down, they are not rebuilt, unless their log or volume loses another replica or copy.
+// The maintenance ends by itself. A repeated request sets a new end.
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with PUT /v1/daemons/{daemon_id}/maintenance (the `BeginMaintenance` operationId).
+func (c *Client) BeginMaintenance(ctx context.Context, daemonID DaemonRef, body BeginMaintenanceJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewBeginMaintenanceRequest(c.Server, daemonID, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// AnnounceProxyWithBody Announce an NBD proxy, and get the published volumes
+//
+// An agent with `--nbd-listen` keeps such a request open. The announcement ends with the daemon's lease.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with PUT /v1/daemons/{daemon_id}/proxy (the `AnnounceProxy` operationId).
+func (c *Client) AnnounceProxyWithBody(ctx context.Context, daemonID DaemonRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewAnnounceProxyRequestWithBody(c.Server, daemonID, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// AnnounceProxy Announce an NBD proxy, and get the published volumes
+//
+// An agent with `--nbd-listen` keeps such a request open. The announcement ends with the daemon's lease.
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with PUT /v1/daemons/{daemon_id}/proxy (the `AnnounceProxy` operationId).
+func (c *Client) AnnounceProxy(ctx context.Context, daemonID DaemonRef, body AnnounceProxyJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewAnnounceProxyRequest(c.Server, daemonID, body)
 	if err != nil {
 		return nil, err
 	}
@@ -1152,6 +2034,58 @@ func (c *Client) UndrainDaemon(ctx context.Context, daemonID DaemonRef, params *
 	return c.Client.Do(req)
 }
 
+// ListDestinations List the destinations of notifications, and the silences
+//
+// A destination is a file on the API servers' hosts, which `graven notify add` writes. The API neither takes nor
+// returns its secrets.
+//
+// Corresponds with GET /v1/destinations (the `ListDestinations` operationId).
+func (c *Client) ListDestinations(ctx context.Context, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewListDestinationsRequest(c.Server)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// ForgetDestination Forget a destination that no API server has
+//
+// This ends its alarm, and drops its waiting messages. A destination whose file a server has appears again.
+//
+// Corresponds with DELETE /v1/destinations/{destination} (the `ForgetDestination` operationId).
+func (c *Client) ForgetDestination(ctx context.Context, destination PolicyName, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewForgetDestinationRequest(c.Server, destination)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// TestDestination Send a test message
+//
+// The API server that gets the request sends the message, and waits for up to 8 s. Silences don't apply.
+//
+// Corresponds with POST /v1/destinations/{destination}/test (the `TestDestination` operationId).
+func (c *Client) TestDestination(ctx context.Context, destination PolicyName, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewTestDestinationRequest(c.Server, destination)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
 // GetEvents Follow changes as server-sent events
 //
 // Each event has its kind in the `event:` line, an `Event` object in the `data:` line, and in the `id:` line the
@@ -1192,6 +2126,193 @@ func (c *Client) GetEvents(ctx context.Context, params *GetEventsParams, reqEdit
 // Corresponds with GET /v1/history (the `GetHistory` operationId).
 func (c *Client) GetHistory(ctx context.Context, params *GetHistoryParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
 	req, err := NewGetHistoryRequest(c.Server, params)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// ClaimJobWithBody Wait for a job, and become its owner
+//
+// Agents and gateways keep such a request open. The owner renews its claim with reports, and sends the header
+// `Graven-Job: JOB_ID.CLAIM_ID` with every other request that it makes for the job. With that header the owner passes the
+// job's lock, and an agent has the rights of the job's creator on the job's volumes. After the claim has ended, such a
+// request is refused with 409 `job-lost`.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with POST /v1/job-claims (the `ClaimJob` operationId).
+func (c *Client) ClaimJobWithBody(ctx context.Context, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewClaimJobRequestWithBody(c.Server, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// ClaimJob Wait for a job, and become its owner
+//
+// Agents and gateways keep such a request open. The owner renews its claim with reports, and sends the header
+// `Graven-Job: JOB_ID.CLAIM_ID` with every other request that it makes for the job. With that header the owner passes the
+// job's lock, and an agent has the rights of the job's creator on the job's volumes. After the claim has ended, such a
+// request is refused with 409 `job-lost`.
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with POST /v1/job-claims (the `ClaimJob` operationId).
+func (c *Client) ClaimJob(ctx context.Context, body ClaimJobJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewClaimJobRequest(c.Server, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// ListJobs List jobs, the newest first
+//
+// A job that has ended is listed for at least a day, unless 10,000 newer jobs have ended.
+//
+// Corresponds with GET /v1/jobs (the `ListJobs` operationId).
+func (c *Client) ListJobs(ctx context.Context, params *ListJobsParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewListJobsRequest(c.Server, params)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// CreateJobWithBody Create, snapshot, clone, resize, roll back, flatten, move, check or delete a volume
+//
+// The server checks the caller's rights and records the job. The job then outlives the client, the server and its owner.
+// The server waits for the job's end for 5 seconds, or as long as `Prefer` says. If the job fails in that time, the answer
+// is the job's problem, with `job_id`.
+//
+// The jobs of a volume run in the order of their arrival, with one `flatten`, `move` or `check` beside them. `JobRequest`
+// says which kinds are exclusive: they are refused while the volume has a
+// gateway, a guest or another job, and no gateway can open the volume until they have ended.
+//
+// `If-Match` takes the volume's `ETag`. Send it with an exclusive job: a restore of etcd forgets idempotency keys, but
+// changes all ETags, so a repeated request can't destroy later writes.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with POST /v1/jobs (the `CreateJob` operationId).
+func (c *Client) CreateJobWithBody(ctx context.Context, params *CreateJobParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewCreateJobRequestWithBody(c.Server, params, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// CreateJob Create, snapshot, clone, resize, roll back, flatten, move, check or delete a volume
+//
+// The server checks the caller's rights and records the job. The job then outlives the client, the server and its owner.
+// The server waits for the job's end for 5 seconds, or as long as `Prefer` says. If the job fails in that time, the answer
+// is the job's problem, with `job_id`.
+//
+// The jobs of a volume run in the order of their arrival, with one `flatten`, `move` or `check` beside them. `JobRequest`
+// says which kinds are exclusive: they are refused while the volume has a
+// gateway, a guest or another job, and no gateway can open the volume until they have ended.
+//
+// `If-Match` takes the volume's `ETag`. Send it with an exclusive job: a restore of etcd forgets idempotency keys, but
+// changes all ETags, so a repeated request can't destroy later writes.
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with POST /v1/jobs (the `CreateJob` operationId).
+func (c *Client) CreateJob(ctx context.Context, params *CreateJobParams, body CreateJobJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewCreateJobRequest(c.Server, params, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// CancelJob Cancel or abandon a job
+//
+// A job that no owner has begun is cancelled at once. The owner of a stoppable job (see `JobRequest`) is told to stop, and the job is
+// cancelled when the owner has stopped. Any other job that has begun may have changed the volume, and can only be abandoned.
+// The job's creator, the volume's owners and admins may call this.
+//
+// Corresponds with DELETE /v1/jobs/{job_id} (the `CancelJob` operationId).
+func (c *Client) CancelJob(ctx context.Context, jobID JobRef, params *CancelJobParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewCancelJobRequest(c.Server, jobID, params)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// GetJob Get a job, or wait for its end
+//
+// With `Prefer`, the server waits for the job's end. A job that has failed is answered with 200, and has a `problem`.
+//
+// Corresponds with GET /v1/jobs/{job_id} (the `GetJob` operationId).
+func (c *Client) GetJob(ctx context.Context, jobID JobRef, params *GetJobParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewGetJobRequest(c.Server, jobID, params)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// ReportJobWithBody Renew the claim on a job, and report the job's progress or its end
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with POST /v1/jobs/{job_id}/report (the `ReportJob` operationId).
+func (c *Client) ReportJobWithBody(ctx context.Context, jobID JobRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewReportJobRequestWithBody(c.Server, jobID, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// ReportJob Renew the claim on a job, and report the job's progress or its end
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with POST /v1/jobs/{job_id}/report (the `ReportJob` operationId).
+func (c *Client) ReportJob(ctx context.Context, jobID JobRef, body ReportJobJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewReportJobRequest(c.Server, jobID, body)
 	if err != nil {
 		return nil, err
 	}
@@ -1702,6 +2823,23 @@ func (c *Client) ChangeReplicas(ctx context.Context, log LogRef, body ChangeRepl
 	return c.Client.Do(req)
 }
 
+// ListMasterKeys List the master keys, and the volumes that need them
+//
+// The list has the keys in this server's folder, and all keys that volumes need. The server tries each of these.
+//
+// Corresponds with GET /v1/master-keys (the `ListMasterKeys` operationId).
+func (c *Client) ListMasterKeys(ctx context.Context, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewListMasterKeysRequest(c.Server)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
 // ListOperators List the control plane's tasks, ordered by ID
 //
 // Lists the tasks that run, those that ended within the last hours, and of the planned ones those that are next.
@@ -1853,11 +2991,349 @@ func (c *Client) GetPlacement(ctx context.Context, params *GetPlacementParams, r
 	return c.Client.Do(req)
 }
 
+// ListPolicies List the policies for snapshots and backups
+//
+// Corresponds with GET /v1/policies (the `ListPolicies` operationId).
+func (c *Client) ListPolicies(ctx context.Context, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewListPoliciesRequest(c.Server)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// DeletePolicy Delete a policy
+//
+// Its snapshots and backups stay.
+//
+// Corresponds with DELETE /v1/policies/{policy} (the `DeletePolicy` operationId).
+func (c *Client) DeletePolicy(ctx context.Context, policy PolicyName, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewDeletePolicyRequest(c.Server, policy)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// GetPolicy Get a policy
+//
+// Corresponds with GET /v1/policies/{policy} (the `GetPolicy` operationId).
+func (c *Client) GetPolicy(ctx context.Context, policy PolicyName, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewGetPolicyRequest(c.Server, policy)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// SetPolicyWithBody Create or replace a policy
+//
+// The policy takes a snapshot of each of its volumes once in each interval, and backs it up if it names a
+// target. It deletes its own snapshots and backups that no count keeps, so a lower count takes effect at once.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with PUT /v1/policies/{policy} (the `SetPolicy` operationId).
+func (c *Client) SetPolicyWithBody(ctx context.Context, policy PolicyName, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewSetPolicyRequestWithBody(c.Server, policy, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// SetPolicy Create or replace a policy
+//
+// The policy takes a snapshot of each of its volumes once in each interval, and backs it up if it names a
+// target. It deletes its own snapshots and backups that no count keeps, so a lower count takes effect at once.
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with PUT /v1/policies/{policy} (the `SetPolicy` operationId).
+func (c *Client) SetPolicy(ctx context.Context, policy PolicyName, body SetPolicyJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewSetPolicyRequest(c.Server, policy, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// ListQuotas List the quotas and their use, ordered by kind and name
+//
+// Corresponds with GET /v1/quotas (the `ListQuotas` operationId).
+func (c *Client) ListQuotas(ctx context.Context, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewListQuotasRequest(c.Server)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// DeleteQuota Remove a quota
+//
+// Corresponds with DELETE /v1/quotas/{kind}/{name} (the `DeleteQuota` operationId).
+func (c *Client) DeleteQuota(ctx context.Context, kind QuotaKind, name string, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewDeleteQuotaRequest(c.Server, kind, name)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// GetQuota Get a quota and its use
+//
+// Corresponds with GET /v1/quotas/{kind}/{name} (the `GetQuota` operationId).
+func (c *Client) GetQuota(ctx context.Context, kind QuotaKind, name string, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewGetQuotaRequest(c.Server, kind, name)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// SetQuotaWithBody Create or replace the quota of an owner or a group
+//
+// A quota refuses to create, grow or give away a volume beyond it, with `quota-exceeded`. It refuses no write,
+// snapshot, rollback or adoption. A quota below the present use is accepted, and is `exceeded`.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with PUT /v1/quotas/{kind}/{name} (the `SetQuota` operationId).
+func (c *Client) SetQuotaWithBody(ctx context.Context, kind QuotaKind, name string, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewSetQuotaRequestWithBody(c.Server, kind, name, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// SetQuota Create or replace the quota of an owner or a group
+//
+// A quota refuses to create, grow or give away a volume beyond it, with `quota-exceeded`. It refuses no write,
+// snapshot, rollback or adoption. A quota below the present use is accepted, and is `exceeded`.
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with PUT /v1/quotas/{kind}/{name} (the `SetQuota` operationId).
+func (c *Client) SetQuota(ctx context.Context, kind QuotaKind, name string, body SetQuotaJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewSetQuotaRequest(c.Server, kind, name, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// PlanRecovery Plan a restore, or a switch of sites
+//
+// The plan gives each volume a verdict with its reason, and each group one moment. It changes nothing: post the
+// [jobs](#operation/createJob) for the verdicts with the state `planned`. The commands `graven backup restore`,
+// `graven backup follow`, `graven volume promote` and `graven volume demote` follow the same plan.
+//
+// Corresponds with GET /v1/recovery-plan (the `PlanRecovery` operationId).
+func (c *Client) PlanRecovery(ctx context.Context, params *PlanRecoveryParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewPlanRecoveryRequest(c.Server, params)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// EndSilence End a silence
+//
+// Corresponds with DELETE /v1/silences/{kind} (the `EndSilence` operationId).
+func (c *Client) EndSilence(ctx context.Context, kind string, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewEndSilenceRequest(c.Server, kind)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// BeginSilenceWithBody Withhold notifications for a limited time
+//
+// An incident that still lasts when the silence ends is told then. The ends of incidents that were told are sent
+// all the same, and heartbeats go on. A repeated request sets a new end.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with PUT /v1/silences/{kind} (the `BeginSilence` operationId).
+func (c *Client) BeginSilenceWithBody(ctx context.Context, kind string, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewBeginSilenceRequestWithBody(c.Server, kind, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// BeginSilence Withhold notifications for a limited time
+//
+// An incident that still lasts when the silence ends is told then. The ends of incidents that were told are sent
+// all the same, and heartbeats go on. A repeated request sets a new end.
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with PUT /v1/silences/{kind} (the `BeginSilence` operationId).
+func (c *Client) BeginSilence(ctx context.Context, kind string, body BeginSilenceJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewBeginSilenceRequest(c.Server, kind, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// GetSpace Sum up the space on the cluster's own disks
+//
+// The figures follow the daemons' reports, which are up to 30 seconds old. The list of daemons has each disk.
+//
+// Corresponds with GET /v1/space (the `GetSpace` operationId).
+func (c *Client) GetSpace(ctx context.Context, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewGetSpaceRequest(c.Server)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
 // GetStatus Show a summary of the cluster and its alarms
 //
 // Corresponds with GET /v1/status (the `GetStatus` operationId).
 func (c *Client) GetStatus(ctx context.Context, reqEditors ...RequestEditorFn) (*http.Response, error) {
 	req, err := NewGetStatusRequest(c.Server)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// ListTargets List the backup targets
+//
+// A target is a file on the agents' hosts. The cluster knows only its name.
+//
+// Corresponds with GET /v1/targets (the `ListTargets` operationId).
+func (c *Client) ListTargets(ctx context.Context, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewListTargetsRequest(c.Server)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// ListBackups List the backups in a target
+//
+// An agent that has the target's file reads the list, so it includes deleted volumes and those of other
+// clusters. A client gets the backups of the volumes that it owned at the time, and an admin gets all.
+//
+// Corresponds with GET /v1/targets/{target}/backups (the `ListBackups` operationId).
+func (c *Client) ListBackups(ctx context.Context, target PolicyName, params *ListBackupsParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewListBackupsRequest(c.Server, target, params)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// ClaimTransferWithBody Wait for a download or an upload, or accept one
+//
+// Agents and gateways keep such a request open. The answer offers a transfer. The caller then listens on a port, and repeats
+// the request with `accept`. The first caller gets the transfer: the server that has the client's request connects to that port.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with POST /v1/transfer-claims (the `ClaimTransfer` operationId).
+func (c *Client) ClaimTransferWithBody(ctx context.Context, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewClaimTransferRequestWithBody(c.Server, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// ClaimTransfer Wait for a download or an upload, or accept one
+//
+// Agents and gateways keep such a request open. The answer offers a transfer. The caller then listens on a port, and repeats
+// the request with `accept`. The first caller gets the transfer: the server that has the client's request connects to that port.
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with POST /v1/transfer-claims (the `ClaimTransfer` operationId).
+func (c *Client) ClaimTransfer(ctx context.Context, body ClaimTransferJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewClaimTransferRequest(c.Server, body)
 	if err != nil {
 		return nil, err
 	}
@@ -1970,6 +3446,48 @@ func (c *Client) GetVolume(ctx context.Context, volume VolumeRef, reqEditors ...
 	return c.Client.Do(req)
 }
 
+// UpdateVolumeWithBody Change a volume's name, size, limits, policies, copies or owner
+//
+// The server changes all settings in one transaction, or none. Growth is a job: the server checks the settings, lets the
+// disk grow, and then changes the settings. After a 202, the settings have changed, and only the job can still fail.
+// The body may also be declared as `application/merge-patch+json`.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with PATCH /v1/volumes/{volume} (the `UpdateVolume` operationId).
+func (c *Client) UpdateVolumeWithBody(ctx context.Context, volume VolumeRef, params *UpdateVolumeParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewUpdateVolumeRequestWithBody(c.Server, volume, params, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// UpdateVolume Change a volume's name, size, limits, policies, copies or owner
+//
+// The server changes all settings in one transaction, or none. Growth is a job: the server checks the settings, lets the
+// disk grow, and then changes the settings. After a 202, the settings have changed, and only the job can still fail.
+// The body may also be declared as `application/merge-patch+json`.
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with PATCH /v1/volumes/{volume} (the `UpdateVolume` operationId).
+func (c *Client) UpdateVolume(ctx context.Context, volume VolumeRef, params *UpdateVolumeParams, body UpdateVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewUpdateVolumeRequest(c.Server, volume, params, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
 // VolumeArrivedWithBody Report that a volume has been copied completely to its new store
 //
 // The volume's gateway sends this request when all objects are in the last store in `stores`. The other store is added to `former_stores`. The
@@ -2000,6 +3518,79 @@ func (c *Client) VolumeArrivedWithBody(ctx context.Context, volume VolumeRef, co
 // Corresponds with POST /v1/volumes/{volume}/arrived (the `VolumeArrived` operationId).
 func (c *Client) VolumeArrived(ctx context.Context, volume VolumeRef, body VolumeArrivedJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
 	req, err := NewVolumeArrivedRequest(c.Server, volume, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// ListVolumeBackups List the backups of a volume
+//
+// Agents read the targets in which the cluster knows backups of the volume, and those of its policies. For a deleted
+// volume, [ask the target](#operation/listBackups).
+//
+// Corresponds with GET /v1/volumes/{volume}/backups (the `ListVolumeBackups` operationId).
+func (c *Client) ListVolumeBackups(ctx context.Context, volume VolumeRef, params *ListVolumeBackupsParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewListVolumeBackupsRequest(c.Server, volume, params)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// GetVolumeClients List the clients of a published volume
+//
+// The answer is read from etcd, so it is never out of date.
+//
+// Corresponds with GET /v1/volumes/{volume}/clients (the `GetVolumeClients` operationId).
+func (c *Client) GetVolumeClients(ctx context.Context, volume VolumeRef, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewGetVolumeClientsRequest(c.Server, volume)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// ChangeVolumeClientWithBody Evict, admit or name a client of a published volume
+//
+// The request succeeds when the gateway has confirmed the change. No request of a client that has lost the disk takes effect after that.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with POST /v1/volumes/{volume}/clients (the `ChangeVolumeClient` operationId).
+func (c *Client) ChangeVolumeClientWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewChangeVolumeClientRequestWithBody(c.Server, volume, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// ChangeVolumeClient Evict, admit or name a client of a published volume
+//
+// The request succeeds when the gateway has confirmed the change. No request of a client that has lost the disk takes effect after that.
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with POST /v1/volumes/{volume}/clients (the `ChangeVolumeClient` operationId).
+func (c *Client) ChangeVolumeClient(ctx context.Context, volume VolumeRef, body ChangeVolumeClientJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewChangeVolumeClientRequest(c.Server, volume, body)
 	if err != nil {
 		return nil, err
 	}
@@ -2046,6 +3637,170 @@ func (c *Client) ChangeCopiesWithBody(ctx context.Context, volume VolumeRef, con
 // Corresponds with POST /v1/volumes/{volume}/copies (the `ChangeCopies` operationId).
 func (c *Client) ChangeCopies(ctx context.Context, volume VolumeRef, body ChangeCopiesJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
 	req, err := NewChangeCopiesRequest(c.Server, volume, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// MoveCopyWithBody Move a copy of a volume to another daemon's disk
+//
+// Starts a [task](#operation/getOperator) of the kind `move-copy`, also while tasks are paused. The old copy is removed when the new copy
+// is complete. While the task runs, a repeated request returns it.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with POST /v1/volumes/{volume}/copies/move (the `MoveCopy` operationId).
+func (c *Client) MoveCopyWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewMoveCopyRequestWithBody(c.Server, volume, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// MoveCopy Move a copy of a volume to another daemon's disk
+//
+// Starts a [task](#operation/getOperator) of the kind `move-copy`, also while tasks are paused. The old copy is removed when the new copy
+// is complete. While the task runs, a repeated request returns it.
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with POST /v1/volumes/{volume}/copies/move (the `MoveCopy` operationId).
+func (c *Client) MoveCopy(ctx context.Context, volume VolumeRef, body MoveCopyJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewMoveCopyRequest(c.Server, volume, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// SetCopyPolicyWithBody Change how many copies a volume has, and whether they follow its gateway
+//
+// The volume's gateway, or an agent, adds or removes a copy in the background. The volume's origins and clones keep their numbers.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with PUT /v1/volumes/{volume}/copies/policy (the `SetCopyPolicy` operationId).
+func (c *Client) SetCopyPolicyWithBody(ctx context.Context, volume VolumeRef, params *SetCopyPolicyParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewSetCopyPolicyRequestWithBody(c.Server, volume, params, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// SetCopyPolicy Change how many copies a volume has, and whether they follow its gateway
+//
+// The volume's gateway, or an agent, adds or removes a copy in the background. The volume's origins and clones keep their numbers.
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with PUT /v1/volumes/{volume}/copies/policy (the `SetCopyPolicy` operationId).
+func (c *Client) SetCopyPolicy(ctx context.Context, volume VolumeRef, params *SetCopyPolicyParams, body SetCopyPolicyJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewSetCopyPolicyRequest(c.Server, volume, params, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// VolumeFlattenedWithBody Report that a clone no longer shares objects, and release its origins
+//
+// The writer of the volume's log sends this request at the end of a flatten, after it has registered a checkpoint that names no
+// object of another volume. The volume is then no longer a clone. The request changes nothing for a volume that is not a clone.
+//
+// If the volume is the last clone of a deleted origin, the answer names that origin in `empty_origin`. The writer removes the origin's
+// objects from the folder or the bucket, and repeats the request with `emptied_origin`, until the answer names no origin.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with POST /v1/volumes/{volume}/flattened (the `VolumeFlattened` operationId).
+func (c *Client) VolumeFlattenedWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewVolumeFlattenedRequestWithBody(c.Server, volume, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// VolumeFlattened Report that a clone no longer shares objects, and release its origins
+//
+// The writer of the volume's log sends this request at the end of a flatten, after it has registered a checkpoint that names no
+// object of another volume. The volume is then no longer a clone. The request changes nothing for a volume that is not a clone.
+//
+// If the volume is the last clone of a deleted origin, the answer names that origin in `empty_origin`. The writer removes the origin's
+// objects from the folder or the bucket, and repeats the request with `emptied_origin`, until the answer names no origin.
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with POST /v1/volumes/{volume}/flattened (the `VolumeFlattened` operationId).
+func (c *Client) VolumeFlattened(ctx context.Context, volume VolumeRef, body VolumeFlattenedJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewVolumeFlattenedRequest(c.Server, volume, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// ReserveGrowthWithBody Reserve a larger size in the quotas of a volume's owner and groups
+//
+// A process that has the volume open asks before it grows the disk, as an import does. The size counts until the
+// process closes the volume. Jobs and `resizeVolume` need no such request.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with PUT /v1/volumes/{volume}/growth (the `ReserveGrowth` operationId).
+func (c *Client) ReserveGrowthWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewReserveGrowthRequestWithBody(c.Server, volume, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// ReserveGrowth Reserve a larger size in the quotas of a volume's owner and groups
+//
+// A process that has the volume open asks before it grows the disk, as an import does. The size counts until the
+// process closes the volume. Jobs and `resizeVolume` need no such request.
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with PUT /v1/volumes/{volume}/growth (the `ReserveGrowth` operationId).
+func (c *Client) ReserveGrowth(ctx context.Context, volume VolumeRef, body ReserveGrowthJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewReserveGrowthRequest(c.Server, volume, body)
 	if err != nil {
 		return nil, err
 	}
@@ -2172,6 +3927,175 @@ func (c *Client) AnnounceGateway(ctx context.Context, volume VolumeRef, entryID 
 	return c.Client.Do(req)
 }
 
+// RecordVolumeKeysWithBody Record the wrapped keys of a volume's registered checkpoint
+//
+// The volume needs no other master key afterwards. A request with `plaintext` records only that.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with PUT /v1/volumes/{volume}/keys (the `RecordVolumeKeys` operationId).
+func (c *Client) RecordVolumeKeysWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewRecordVolumeKeysRequestWithBody(c.Server, volume, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// RecordVolumeKeys Record the wrapped keys of a volume's registered checkpoint
+//
+// The volume needs no other master key afterwards. A request with `plaintext` records only that.
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with PUT /v1/volumes/{volume}/keys (the `RecordVolumeKeys` operationId).
+func (c *Client) RecordVolumeKeys(ctx context.Context, volume VolumeRef, body RecordVolumeKeysJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewRecordVolumeKeysRequest(c.Server, volume, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// RewrapVolumeKeysWithBody Wrap a volume's data keys with another master key
+//
+// A step of the job `rewrap`. The volume needs both master keys until `recordVolumeKeys`.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with POST /v1/volumes/{volume}/keys/rewrap (the `RewrapVolumeKeys` operationId).
+func (c *Client) RewrapVolumeKeysWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewRewrapVolumeKeysRequestWithBody(c.Server, volume, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// RewrapVolumeKeys Wrap a volume's data keys with another master key
+//
+// A step of the job `rewrap`. The volume needs both master keys until `recordVolumeKeys`.
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with POST /v1/volumes/{volume}/keys/rewrap (the `RewrapVolumeKeys` operationId).
+func (c *Client) RewrapVolumeKeys(ctx context.Context, volume VolumeRef, body RewrapVolumeKeysJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewRewrapVolumeKeysRequest(c.Server, volume, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// UnwrapVolumeKeysWithBody Get the data keys of an encrypted volume
+//
+// Only for the volume's owners, and only over TLS or loopback.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with POST /v1/volumes/{volume}/keys/unwrap (the `UnwrapVolumeKeys` operationId).
+func (c *Client) UnwrapVolumeKeysWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewUnwrapVolumeKeysRequestWithBody(c.Server, volume, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// UnwrapVolumeKeys Get the data keys of an encrypted volume
+//
+// Only for the volume's owners, and only over TLS or loopback.
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with POST /v1/volumes/{volume}/keys/unwrap (the `UnwrapVolumeKeys` operationId).
+func (c *Client) UnwrapVolumeKeys(ctx context.Context, volume VolumeRef, body UnwrapVolumeKeysJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewUnwrapVolumeKeysRequest(c.Server, volume, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// GetVolumeLimits Get a volume's limits on IOPS and bandwidth
+//
+// Corresponds with GET /v1/volumes/{volume}/limits (the `GetVolumeLimits` operationId).
+func (c *Client) GetVolumeLimits(ctx context.Context, volume VolumeRef, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewGetVolumeLimitsRequest(c.Server, volume)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// SetVolumeLimitsWithBody Replace a volume's limits on IOPS and bandwidth
+//
+// A gateway that serves the volume applies the limits at once. An absent member removes that limit, so `{}`
+// removes all. Gateways before 0.10.0 ignore limits. A clone inherits only locked limits.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with PUT /v1/volumes/{volume}/limits (the `SetVolumeLimits` operationId).
+func (c *Client) SetVolumeLimitsWithBody(ctx context.Context, volume VolumeRef, params *SetVolumeLimitsParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewSetVolumeLimitsRequestWithBody(c.Server, volume, params, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// SetVolumeLimits Replace a volume's limits on IOPS and bandwidth
+//
+// A gateway that serves the volume applies the limits at once. An absent member removes that limit, so `{}`
+// removes all. Gateways before 0.10.0 ignore limits. A clone inherits only locked limits.
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with PUT /v1/volumes/{volume}/limits (the `SetVolumeLimits` operationId).
+func (c *Client) SetVolumeLimits(ctx context.Context, volume VolumeRef, params *SetVolumeLimitsParams, body SetVolumeLimitsJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewSetVolumeLimitsRequest(c.Server, volume, params, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
 // ReplaceVolumeLogWithBody Give a volume a new, empty log
 //
 // Use this when all replicas of a volume's log are lost. Writes that only these replicas had are permanently lost, even if the replicas return:
@@ -2210,6 +4134,64 @@ func (c *Client) ReplaceVolumeLogWithBody(ctx context.Context, volume VolumeRef,
 // Corresponds with POST /v1/volumes/{volume}/log (the `ReplaceVolumeLog` operationId).
 func (c *Client) ReplaceVolumeLog(ctx context.Context, volume VolumeRef, params *ReplaceVolumeLogParams, body ReplaceVolumeLogJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
 	req, err := NewReplaceVolumeLogRequest(c.Server, volume, params, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// UnmapVolume End a host's mapping
+//
+// The request succeeds when the gateway has confirmed the change. No command of the host takes effect after that.
+// The volume stays published. It is no error if the volume is not mapped to the host.
+//
+// Corresponds with DELETE /v1/volumes/{volume}/mappings/{host} (the `UnmapVolume` operationId).
+func (c *Client) UnmapVolume(ctx context.Context, volume VolumeRef, host string, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewUnmapVolumeRequest(c.Server, volume, host)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// MapVolumeWithBody Give a host a volume by NVMe/TCP
+//
+// The request publishes the volume, and makes the host its client. It succeeds when the gateway has confirmed that.
+// A repetition returns the same mapping, with its key. [The volume's clients](#operation/getVolumeClients) list the mappings.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with PUT /v1/volumes/{volume}/mappings/{host} (the `MapVolume` operationId).
+func (c *Client) MapVolumeWithBody(ctx context.Context, volume VolumeRef, host string, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewMapVolumeRequestWithBody(c.Server, volume, host, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// MapVolume Give a host a volume by NVMe/TCP
+//
+// The request publishes the volume, and makes the host its client. It succeeds when the gateway has confirmed that.
+// A repetition returns the same mapping, with its key. [The volume's clients](#operation/getVolumeClients) list the mappings.
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with PUT /v1/volumes/{volume}/mappings/{host} (the `MapVolume` operationId).
+func (c *Client) MapVolume(ctx context.Context, volume VolumeRef, host string, body MapVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewMapVolumeRequest(c.Server, volume, host, body)
 	if err != nil {
 		return nil, err
 	}
@@ -2273,8 +4255,8 @@ func (c *Client) MoveVolume(ctx context.Context, volume VolumeRef, body MoveVolu
 // Takes any type of body and a specified content type.
 //
 // Corresponds with PUT /v1/volumes/{volume}/name (the `RenameVolume` operationId).
-func (c *Client) RenameVolumeWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
-	req, err := NewRenameVolumeRequestWithBody(c.Server, volume, contentType, body)
+func (c *Client) RenameVolumeWithBody(ctx context.Context, volume VolumeRef, params *RenameVolumeParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewRenameVolumeRequestWithBody(c.Server, volume, params, contentType, body)
 	if err != nil {
 		return nil, err
 	}
@@ -2292,8 +4274,236 @@ func (c *Client) RenameVolumeWithBody(ctx context.Context, volume VolumeRef, con
 // Takes a body of the `application/json` content type.
 //
 // Corresponds with PUT /v1/volumes/{volume}/name (the `RenameVolume` operationId).
-func (c *Client) RenameVolume(ctx context.Context, volume VolumeRef, body RenameVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
-	req, err := NewRenameVolumeRequest(c.Server, volume, body)
+func (c *Client) RenameVolume(ctx context.Context, volume VolumeRef, params *RenameVolumeParams, body RenameVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewRenameVolumeRequest(c.Server, volume, params, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// GetProtection Get a volume's policies, role and newest backups
+//
+// Corresponds with GET /v1/volumes/{volume}/protection (the `GetProtection` operationId).
+func (c *Client) GetProtection(ctx context.Context, volume VolumeRef, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewGetProtectionRequest(c.Server, volume)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// SetProtectionWithBody Change a volume's policies
+//
+// A policy that is taken away leaves its snapshots and backups. A clone does not inherit policies.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with PATCH /v1/volumes/{volume}/protection (the `SetProtection` operationId).
+func (c *Client) SetProtectionWithBody(ctx context.Context, volume VolumeRef, params *SetProtectionParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewSetProtectionRequestWithBody(c.Server, volume, params, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// SetProtection Change a volume's policies
+//
+// A policy that is taken away leaves its snapshots and backups. A clone does not inherit policies.
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with PATCH /v1/volumes/{volume}/protection (the `SetProtection` operationId).
+func (c *Client) SetProtection(ctx context.Context, volume VolumeRef, params *SetProtectionParams, body SetProtectionJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewSetProtectionRequest(c.Server, volume, params, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// ReportProtectionWithBody Report a volume's newest backup, or its role
+//
+// For the owners of jobs, and for commands that use a target themselves.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with POST /v1/volumes/{volume}/protection/report (the `ReportProtection` operationId).
+func (c *Client) ReportProtectionWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewReportProtectionRequestWithBody(c.Server, volume, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// ReportProtection Report a volume's newest backup, or its role
+//
+// For the owners of jobs, and for commands that use a target themselves.
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with POST /v1/volumes/{volume}/protection/report (the `ReportProtection` operationId).
+func (c *Client) ReportProtection(ctx context.Context, volume VolumeRef, body ReportProtectionJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewReportProtectionRequest(c.Server, volume, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// UnpublishVolume Stop serving a volume over the network
+//
+// The gateway stores the writes that only the log has, and exits. It is no error if the volume is not published.
+//
+// Corresponds with DELETE /v1/volumes/{volume}/publication (the `UnpublishVolume` operationId).
+func (c *Client) UnpublishVolume(ctx context.Context, volume VolumeRef, params *UnpublishVolumeParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewUnpublishVolumeRequest(c.Server, volume, params)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// PublishVolumeWithBody Serve a volume over the network
+//
+// An agent with `--nbd-listen` runs the gateway, and another agent takes over if that one is lost, drained or stopped.
+// The server waits up to 5 seconds for the gateway. Repeat the request until `state` is `serving`.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with PUT /v1/volumes/{volume}/publication (the `PublishVolume` operationId).
+func (c *Client) PublishVolumeWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewPublishVolumeRequestWithBody(c.Server, volume, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// PublishVolume Serve a volume over the network
+//
+// An agent with `--nbd-listen` runs the gateway, and another agent takes over if that one is lost, drained or stopped.
+// The server waits up to 5 seconds for the gateway. Repeat the request until `state` is `serving`.
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with PUT /v1/volumes/{volume}/publication (the `PublishVolume` operationId).
+func (c *Client) PublishVolume(ctx context.Context, volume VolumeRef, body PublishVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewPublishVolumeRequest(c.Server, volume, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// ReportPublicationWithBody Report as the gateway of a published volume
+//
+// The gateway keeps such a request open. It sends the header `Graven-Publication: VOLUME_ID.ENTRY_ID` with its other requests,
+// and then has the rights of the volume's owner as far as a gateway needs them.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with POST /v1/volumes/{volume}/publication/report (the `ReportPublication` operationId).
+func (c *Client) ReportPublicationWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewReportPublicationRequestWithBody(c.Server, volume, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// ReportPublication Report as the gateway of a published volume
+//
+// The gateway keeps such a request open. It sends the header `Graven-Publication: VOLUME_ID.ENTRY_ID` with its other requests,
+// and then has the rights of the volume's owner as far as a gateway needs them.
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with POST /v1/volumes/{volume}/publication/report (the `ReportPublication` operationId).
+func (c *Client) ReportPublication(ctx context.Context, volume VolumeRef, body ReportPublicationJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewReportPublicationRequest(c.Server, volume, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// ReconcileVolumeWithBody Report what a volume's store has, after a restore of etcd
+//
+// The server registers the clones that it does not know, so that nothing removes their objects. If the volume is `unreconciled`, the
+// server also records the other `differences`.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with POST /v1/volumes/{volume}/reconcile (the `ReconcileVolume` operationId).
+func (c *Client) ReconcileVolumeWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewReconcileVolumeRequestWithBody(c.Server, volume, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// ReconcileVolume Report what a volume's store has, after a restore of etcd
+//
+// The server registers the clones that it does not know, so that nothing removes their objects. If the volume is `unreconciled`, the
+// server also records the other `differences`.
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with POST /v1/volumes/{volume}/reconcile (the `ReconcileVolume` operationId).
+func (c *Client) ReconcileVolume(ctx context.Context, volume VolumeRef, body ReconcileVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewReconcileVolumeRequest(c.Server, volume, body)
 	if err != nil {
 		return nil, err
 	}
@@ -2352,8 +4562,8 @@ func (c *Client) ReportVolume(ctx context.Context, volume VolumeRef, body Report
 // Takes any type of body and a specified content type.
 //
 // Corresponds with POST /v1/volumes/{volume}/resize (the `ResizeVolume` operationId).
-func (c *Client) ResizeVolumeWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
-	req, err := NewResizeVolumeRequestWithBody(c.Server, volume, contentType, body)
+func (c *Client) ResizeVolumeWithBody(ctx context.Context, volume VolumeRef, params *ResizeVolumeParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewResizeVolumeRequestWithBody(c.Server, volume, params, contentType, body)
 	if err != nil {
 		return nil, err
 	}
@@ -2374,8 +4584,8 @@ func (c *Client) ResizeVolumeWithBody(ctx context.Context, volume VolumeRef, con
 // Takes a body of the `application/json` content type.
 //
 // Corresponds with POST /v1/volumes/{volume}/resize (the `ResizeVolume` operationId).
-func (c *Client) ResizeVolume(ctx context.Context, volume VolumeRef, body ResizeVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
-	req, err := NewResizeVolumeRequest(c.Server, volume, body)
+func (c *Client) ResizeVolume(ctx context.Context, volume VolumeRef, params *ResizeVolumeParams, body ResizeVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewResizeVolumeRequest(c.Server, volume, params, body)
 	if err != nil {
 		return nil, err
 	}
@@ -2395,6 +4605,44 @@ func (c *Client) ResizeVolume(ctx context.Context, volume VolumeRef, body Resize
 // Corresponds with POST /v1/volumes/{volume}/retire (the `RetireVolume` operationId).
 func (c *Client) RetireVolume(ctx context.Context, volume VolumeRef, params *RetireVolumeParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
 	req, err := NewRetireVolumeRequest(c.Server, volume, params)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// RollbackVolumeWithBody Roll an idle volume back to a snapshot
+//
+// All writes since the snapshot are lost, and newer snapshots stay. This is an exclusive [job](#operation/createJob).
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with POST /v1/volumes/{volume}/rollback (the `RollbackVolume` operationId).
+func (c *Client) RollbackVolumeWithBody(ctx context.Context, volume VolumeRef, params *RollbackVolumeParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewRollbackVolumeRequestWithBody(c.Server, volume, params, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// RollbackVolume Roll an idle volume back to a snapshot
+//
+// All writes since the snapshot are lost, and newer snapshots stay. This is an exclusive [job](#operation/createJob).
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with POST /v1/volumes/{volume}/rollback (the `RollbackVolume` operationId).
+func (c *Client) RollbackVolume(ctx context.Context, volume VolumeRef, params *RollbackVolumeParams, body RollbackVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewRollbackVolumeRequest(c.Server, volume, params, body)
 	if err != nil {
 		return nil, err
 	}
@@ -2509,8 +4757,40 @@ func (c *Client) CreateSnapshot(ctx context.Context, volume VolumeRef, params *C
 // The volume's gateway deletes the snapshot, or else an agent. The store's space is freed later.
 //
 // Corresponds with DELETE /v1/volumes/{volume}/snapshots/{snapshot} (the `DeleteSnapshot` operationId).
-func (c *Client) DeleteSnapshot(ctx context.Context, volume VolumeRef, snapshot SnapshotRef, reqEditors ...RequestEditorFn) (*http.Response, error) {
-	req, err := NewDeleteSnapshotRequest(c.Server, volume, snapshot)
+func (c *Client) DeleteSnapshot(ctx context.Context, volume VolumeRef, snapshot SnapshotRef, params *DeleteSnapshotParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewDeleteSnapshotRequest(c.Server, volume, snapshot, params)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// GetSnapshot Show a snapshot of a volume
+//
+// Corresponds with GET /v1/volumes/{volume}/snapshots/{snapshot} (the `GetSnapshot` operationId).
+func (c *Client) GetSnapshot(ctx context.Context, volume VolumeRef, snapshot SnapshotRef, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewGetSnapshotRequest(c.Server, volume, snapshot)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// ListSnapshotChanges List the extents of a snapshot that hold data, or that have changed since an older snapshot
+//
+// The extents are in ascending order, and consist of blocks of 4 KiB. A block that was written again with the same data may be listed.
+//
+// Corresponds with GET /v1/volumes/{volume}/snapshots/{snapshot}/changes (the `ListSnapshotChanges` operationId).
+func (c *Client) ListSnapshotChanges(ctx context.Context, volume VolumeRef, snapshot SnapshotRef, params *ListSnapshotChangesParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewListSnapshotChangesRequest(c.Server, volume, snapshot, params)
 	if err != nil {
 		return nil, err
 	}
@@ -2935,6 +5215,101 @@ func NewRegisterDaemonRequestWithBody(server string, daemonID DaemonRef, content
 	return req, nil
 }
 
+// NewForgetDiskRequest constructs an http.Request for the ForgetDisk method
+func NewForgetDiskRequest(server string, daemonID DaemonRef, number DiskNumber) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "daemon_id", daemonID, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	var pathParam1 string
+
+	pathParam1, err = runtime.StyleParamWithOptions("simple", false, "number", number, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "integer", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/daemons/%s/disks/%s", pathParam0, pathParam1)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodDelete, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	return req, nil
+}
+
+// NewDrainDiskRequest calls the generic DrainDisk builder with application/json body
+func NewDrainDiskRequest(server string, daemonID DaemonRef, number DiskNumber, body DrainDiskJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewDrainDiskRequestWithBody(server, daemonID, number, "application/json", bodyReader)
+}
+
+// NewDrainDiskRequestWithBody constructs an http.Request for the DrainDisk method, with any body, and a specified content type
+func NewDrainDiskRequestWithBody(server string, daemonID DaemonRef, number DiskNumber, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "daemon_id", daemonID, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	var pathParam1 string
+
+	pathParam1, err = runtime.StyleParamWithOptions("simple", false, "number", number, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "integer", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/daemons/%s/disks/%s", pathParam0, pathParam1)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodPut, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
+
+	return req, nil
+}
+
 // NewDrainDaemonRequest constructs an http.Request for the DrainDaemon method
 func NewDrainDaemonRequest(server string, daemonID DaemonRef, params *DrainDaemonParams) (*http.Request, error) {
 	var err error
@@ -3022,6 +5397,134 @@ func NewHeartbeatDaemonRequestWithBody(server string, daemonID DaemonRef, conten
 	}
 
 	req, err := http.NewRequest(http.MethodPost, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
+
+	return req, nil
+}
+
+// NewEndMaintenanceRequest constructs an http.Request for the EndMaintenance method
+func NewEndMaintenanceRequest(server string, daemonID DaemonRef) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "daemon_id", daemonID, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/daemons/%s/maintenance", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodDelete, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	return req, nil
+}
+
+// NewBeginMaintenanceRequest calls the generic BeginMaintenance builder with application/json body
+func NewBeginMaintenanceRequest(server string, daemonID DaemonRef, body BeginMaintenanceJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewBeginMaintenanceRequestWithBody(server, daemonID, "application/json", bodyReader)
+}
+
+// NewBeginMaintenanceRequestWithBody constructs an http.Request for the BeginMaintenance method, with any body, and a specified content type
+func NewBeginMaintenanceRequestWithBody(server string, daemonID DaemonRef, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "daemon_id", daemonID, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/daemons/%s/maintenance", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodPut, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
+
+	return req, nil
+}
+
+// NewAnnounceProxyRequest calls the generic AnnounceProxy builder with application/json body
+func NewAnnounceProxyRequest(server string, daemonID DaemonRef, body AnnounceProxyJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewAnnounceProxyRequestWithBody(server, daemonID, "application/json", bodyReader)
+}
+
+// NewAnnounceProxyRequestWithBody constructs an http.Request for the AnnounceProxy method, with any body, and a specified content type
+func NewAnnounceProxyRequestWithBody(server string, daemonID DaemonRef, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "daemon_id", daemonID, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/daemons/%s/proxy", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodPut, queryURL.String(), body)
 	if err != nil {
 		return nil, err
 	}
@@ -3163,6 +5666,101 @@ func NewUndrainDaemonRequest(server string, daemonID DaemonRef, params *UndrainD
 			req.Header.Set("If-Match", headerParam0)
 		}
 
+	}
+
+	return req, nil
+}
+
+// NewListDestinationsRequest constructs an http.Request for the ListDestinations method
+func NewListDestinationsRequest(server string) (*http.Request, error) {
+	var err error
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/destinations")
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodGet, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	return req, nil
+}
+
+// NewForgetDestinationRequest constructs an http.Request for the ForgetDestination method
+func NewForgetDestinationRequest(server string, destination PolicyName) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "destination", destination, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/destinations/%s", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodDelete, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	return req, nil
+}
+
+// NewTestDestinationRequest constructs an http.Request for the TestDestination method
+func NewTestDestinationRequest(server string, destination PolicyName) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "destination", destination, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/destinations/%s/test", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodPost, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
 	}
 
 	return req, nil
@@ -3311,6 +5909,358 @@ func NewGetHistoryRequest(server string, params *GetHistoryParams) (*http.Reques
 	if err != nil {
 		return nil, err
 	}
+
+	return req, nil
+}
+
+// NewClaimJobRequest calls the generic ClaimJob builder with application/json body
+func NewClaimJobRequest(server string, body ClaimJobJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewClaimJobRequestWithBody(server, "application/json", bodyReader)
+}
+
+// NewClaimJobRequestWithBody constructs an http.Request for the ClaimJob method, with any body, and a specified content type
+func NewClaimJobRequestWithBody(server string, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/job-claims")
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodPost, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
+
+	return req, nil
+}
+
+// NewListJobsRequest constructs an http.Request for the ListJobs method
+func NewListJobsRequest(server string, params *ListJobsParams) (*http.Request, error) {
+	var err error
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/jobs")
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+		// queryValues collects non-styled parameters (passthrough, JSON)
+		// that are safe to round-trip through url.Values.Encode().
+		queryValues := queryURL.Query()
+		// rawQueryFragments collects pre-encoded query fragments from
+		// styled parameters, preserving literal commas as delimiters
+		// per the OpenAPI spec (e.g. "color=blue,black,brown").
+		var rawQueryFragments []string
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", true, "volume", params.Volume, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "string", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", true, "unfinished", params.Unfinished, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "boolean", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if params.Limit != nil {
+
+			if queryFrag, err := runtime.StyleParamWithOptions("form", true, "limit", *params.Limit, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "integer", Format: "int32"}); err != nil {
+				return nil, err
+			} else {
+				for _, qp := range strings.Split(queryFrag, "&") {
+					rawQueryFragments = append(rawQueryFragments, qp)
+				}
+			}
+
+		}
+
+		if params.Continue != nil {
+
+			if queryFrag, err := runtime.StyleParamWithOptions("form", true, "continue", *params.Continue, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "string", Format: ""}); err != nil {
+				return nil, err
+			} else {
+				for _, qp := range strings.Split(queryFrag, "&") {
+					rawQueryFragments = append(rawQueryFragments, qp)
+				}
+			}
+
+		}
+
+		if encoded := queryValues.Encode(); encoded != "" {
+			rawQueryFragments = append(rawQueryFragments, encoded)
+		}
+		queryURL.RawQuery = strings.Join(rawQueryFragments, "&")
+	}
+
+	req, err := http.NewRequest(http.MethodGet, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	return req, nil
+}
+
+// NewCreateJobRequest calls the generic CreateJob builder with application/json body
+func NewCreateJobRequest(server string, params *CreateJobParams, body CreateJobJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewCreateJobRequestWithBody(server, params, "application/json", bodyReader)
+}
+
+// NewCreateJobRequestWithBody constructs an http.Request for the CreateJob method, with any body, and a specified content type
+func NewCreateJobRequestWithBody(server string, params *CreateJobParams, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/jobs")
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodPost, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
+
+	if params != nil {
+
+		if params.Prefer != nil {
+			var headerParam0 string
+
+			headerParam0, err = runtime.StyleParamWithOptions("simple", false, "Prefer", *params.Prefer, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+			if err != nil {
+				return nil, err
+			}
+
+			req.Header.Set("Prefer", headerParam0)
+		}
+
+		if params.IdempotencyKey != nil {
+			var headerParam1 string
+
+			headerParam1, err = runtime.StyleParamWithOptions("simple", false, "Idempotency-Key", *params.IdempotencyKey, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+			if err != nil {
+				return nil, err
+			}
+
+			req.Header.Set("Idempotency-Key", headerParam1)
+		}
+
+		if params.IfMatch != nil {
+			var headerParam2 string
+
+			headerParam2, err = runtime.StyleParamWithOptions("simple", false, "If-Match", *params.IfMatch, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+			if err != nil {
+				return nil, err
+			}
+
+			req.Header.Set("If-Match", headerParam2)
+		}
+
+	}
+
+	return req, nil
+}
+
+// NewCancelJobRequest constructs an http.Request for the CancelJob method
+func NewCancelJobRequest(server string, jobID JobRef, params *CancelJobParams) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "job_id", jobID, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/jobs/%s", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+		// queryValues collects non-styled parameters (passthrough, JSON)
+		// that are safe to round-trip through url.Values.Encode().
+		queryValues := queryURL.Query()
+		// rawQueryFragments collects pre-encoded query fragments from
+		// styled parameters, preserving literal commas as delimiters
+		// per the OpenAPI spec (e.g. "color=blue,black,brown").
+		var rawQueryFragments []string
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", true, "abandon", params.Abandon, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "boolean", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if encoded := queryValues.Encode(); encoded != "" {
+			rawQueryFragments = append(rawQueryFragments, encoded)
+		}
+		queryURL.RawQuery = strings.Join(rawQueryFragments, "&")
+	}
+
+	req, err := http.NewRequest(http.MethodDelete, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	return req, nil
+}
+
+// NewGetJobRequest constructs an http.Request for the GetJob method
+func NewGetJobRequest(server string, jobID JobRef, params *GetJobParams) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "job_id", jobID, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/jobs/%s", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodGet, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+
+		if params.Prefer != nil {
+			var headerParam0 string
+
+			headerParam0, err = runtime.StyleParamWithOptions("simple", false, "Prefer", *params.Prefer, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+			if err != nil {
+				return nil, err
+			}
+
+			req.Header.Set("Prefer", headerParam0)
+		}
+
+	}
+
+	return req, nil
+}
+
+// NewReportJobRequest calls the generic ReportJob builder with application/json body
+func NewReportJobRequest(server string, jobID JobRef, body ReportJobJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewReportJobRequestWithBody(server, jobID, "application/json", bodyReader)
+}
+
+// NewReportJobRequestWithBody constructs an http.Request for the ReportJob method, with any body, and a specified content type
+func NewReportJobRequestWithBody(server string, jobID JobRef, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "job_id", jobID, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/jobs/%s/report", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodPost, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
 
 	return req, nil
 }
@@ -4266,6 +7216,33 @@ func NewChangeReplicasRequestWithBody(server string, log LogRef, contentType str
 	return req, nil
 }
 
+// NewListMasterKeysRequest constructs an http.Request for the ListMasterKeys method
+func NewListMasterKeysRequest(server string) (*http.Request, error) {
+	var err error
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/master-keys")
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodGet, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	return req, nil
+}
+
 // NewListOperatorsRequest constructs an http.Request for the ListOperators method
 func NewListOperatorsRequest(server string, params *ListOperatorsParams) (*http.Request, error) {
 	var err error
@@ -4714,6 +7691,605 @@ func NewGetPlacementRequest(server string, params *GetPlacementParams) (*http.Re
 	return req, nil
 }
 
+// NewListPoliciesRequest constructs an http.Request for the ListPolicies method
+func NewListPoliciesRequest(server string) (*http.Request, error) {
+	var err error
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/policies")
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodGet, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	return req, nil
+}
+
+// NewDeletePolicyRequest constructs an http.Request for the DeletePolicy method
+func NewDeletePolicyRequest(server string, policy PolicyName) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "policy", policy, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/policies/%s", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodDelete, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	return req, nil
+}
+
+// NewGetPolicyRequest constructs an http.Request for the GetPolicy method
+func NewGetPolicyRequest(server string, policy PolicyName) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "policy", policy, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/policies/%s", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodGet, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	return req, nil
+}
+
+// NewSetPolicyRequest calls the generic SetPolicy builder with application/json body
+func NewSetPolicyRequest(server string, policy PolicyName, body SetPolicyJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewSetPolicyRequestWithBody(server, policy, "application/json", bodyReader)
+}
+
+// NewSetPolicyRequestWithBody constructs an http.Request for the SetPolicy method, with any body, and a specified content type
+func NewSetPolicyRequestWithBody(server string, policy PolicyName, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "policy", policy, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/policies/%s", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodPut, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
+
+	return req, nil
+}
+
+// NewListQuotasRequest constructs an http.Request for the ListQuotas method
+func NewListQuotasRequest(server string) (*http.Request, error) {
+	var err error
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/quotas")
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodGet, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	return req, nil
+}
+
+// NewDeleteQuotaRequest constructs an http.Request for the DeleteQuota method
+func NewDeleteQuotaRequest(server string, kind QuotaKind, name string) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "kind", kind, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	var pathParam1 string
+
+	pathParam1, err = runtime.StyleParamWithOptions("simple", false, "name", name, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/quotas/%s/%s", pathParam0, pathParam1)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodDelete, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	return req, nil
+}
+
+// NewGetQuotaRequest constructs an http.Request for the GetQuota method
+func NewGetQuotaRequest(server string, kind QuotaKind, name string) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "kind", kind, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	var pathParam1 string
+
+	pathParam1, err = runtime.StyleParamWithOptions("simple", false, "name", name, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/quotas/%s/%s", pathParam0, pathParam1)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodGet, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	return req, nil
+}
+
+// NewSetQuotaRequest calls the generic SetQuota builder with application/json body
+func NewSetQuotaRequest(server string, kind QuotaKind, name string, body SetQuotaJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewSetQuotaRequestWithBody(server, kind, name, "application/json", bodyReader)
+}
+
+// NewSetQuotaRequestWithBody constructs an http.Request for the SetQuota method, with any body, and a specified content type
+func NewSetQuotaRequestWithBody(server string, kind QuotaKind, name string, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "kind", kind, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	var pathParam1 string
+
+	pathParam1, err = runtime.StyleParamWithOptions("simple", false, "name", name, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/quotas/%s/%s", pathParam0, pathParam1)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodPut, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
+
+	return req, nil
+}
+
+// NewPlanRecoveryRequest constructs an http.Request for the PlanRecovery method
+func NewPlanRecoveryRequest(server string, params *PlanRecoveryParams) (*http.Request, error) {
+	var err error
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/recovery-plan")
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+		// queryValues collects non-styled parameters (passthrough, JSON)
+		// that are safe to round-trip through url.Values.Encode().
+		queryValues := queryURL.Query()
+		// rawQueryFragments collects pre-encoded query fragments from
+		// styled parameters, preserving literal commas as delimiters
+		// per the OpenAPI spec (e.g. "color=blue,black,brown").
+		var rawQueryFragments []string
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", true, "action", params.Action, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "string", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", true, "of", params.Of, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "string", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", true, "several_owners", params.SeveralOwners, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "boolean", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if params.Volumes != nil {
+
+			if queryFrag, err := runtime.StyleParamWithOptions("form", true, "volumes", params.Volumes, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "array", Format: ""}); err != nil {
+				return nil, err
+			} else {
+				for _, qp := range strings.Split(queryFrag, "&") {
+					rawQueryFragments = append(rawQueryFragments, qp)
+				}
+			}
+
+		}
+
+		if params.Except != nil {
+
+			if queryFrag, err := runtime.StyleParamWithOptions("form", true, "except", params.Except, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "array", Format: ""}); err != nil {
+				return nil, err
+			} else {
+				for _, qp := range strings.Split(queryFrag, "&") {
+					rawQueryFragments = append(rawQueryFragments, qp)
+				}
+			}
+
+		}
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", true, "target", params.Target, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "string", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", true, "policy", params.Policy, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "string", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", true, "of_cluster", params.OfCluster, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "string", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", true, "at", params.At, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "string", Format: "date-time"}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", true, "newer_than_seconds", params.NewerThanSeconds, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "integer", Format: "int64"}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", true, "in_place", params.InPlace, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "boolean", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", true, "standby", params.Standby, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "boolean", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", true, "skip_damage", params.SkipDamage, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "boolean", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", true, "force", params.Force, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "boolean", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", true, "discard", params.Discard, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "boolean", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", true, "apart", params.Apart, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "boolean", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", true, "max_step_back_seconds", params.MaxStepBackSeconds, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "integer", Format: "int64"}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if encoded := queryValues.Encode(); encoded != "" {
+			rawQueryFragments = append(rawQueryFragments, encoded)
+		}
+		queryURL.RawQuery = strings.Join(rawQueryFragments, "&")
+	}
+
+	req, err := http.NewRequest(http.MethodGet, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	return req, nil
+}
+
+// NewEndSilenceRequest constructs an http.Request for the EndSilence method
+func NewEndSilenceRequest(server string, kind string) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "kind", kind, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/silences/%s", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodDelete, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	return req, nil
+}
+
+// NewBeginSilenceRequest calls the generic BeginSilence builder with application/json body
+func NewBeginSilenceRequest(server string, kind string, body BeginSilenceJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewBeginSilenceRequestWithBody(server, kind, "application/json", bodyReader)
+}
+
+// NewBeginSilenceRequestWithBody constructs an http.Request for the BeginSilence method, with any body, and a specified content type
+func NewBeginSilenceRequestWithBody(server string, kind string, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "kind", kind, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/silences/%s", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodPut, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
+
+	return req, nil
+}
+
+// NewGetSpaceRequest constructs an http.Request for the GetSpace method
+func NewGetSpaceRequest(server string) (*http.Request, error) {
+	var err error
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/space")
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodGet, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	return req, nil
+}
+
 // NewGetStatusRequest constructs an http.Request for the GetStatus method
 func NewGetStatusRequest(server string) (*http.Request, error) {
 	var err error
@@ -4737,6 +8313,130 @@ func NewGetStatusRequest(server string) (*http.Request, error) {
 	if err != nil {
 		return nil, err
 	}
+
+	return req, nil
+}
+
+// NewListTargetsRequest constructs an http.Request for the ListTargets method
+func NewListTargetsRequest(server string) (*http.Request, error) {
+	var err error
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/targets")
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodGet, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	return req, nil
+}
+
+// NewListBackupsRequest constructs an http.Request for the ListBackups method
+func NewListBackupsRequest(server string, target PolicyName, params *ListBackupsParams) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "target", target, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/targets/%s/backups", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+		// queryValues collects non-styled parameters (passthrough, JSON)
+		// that are safe to round-trip through url.Values.Encode().
+		queryValues := queryURL.Query()
+		// rawQueryFragments collects pre-encoded query fragments from
+		// styled parameters, preserving literal commas as delimiters
+		// per the OpenAPI spec (e.g. "color=blue,black,brown").
+		var rawQueryFragments []string
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", true, "volume", params.Volume, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "string", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if encoded := queryValues.Encode(); encoded != "" {
+			rawQueryFragments = append(rawQueryFragments, encoded)
+		}
+		queryURL.RawQuery = strings.Join(rawQueryFragments, "&")
+	}
+
+	req, err := http.NewRequest(http.MethodGet, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	return req, nil
+}
+
+// NewClaimTransferRequest calls the generic ClaimTransfer builder with application/json body
+func NewClaimTransferRequest(server string, body ClaimTransferJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewClaimTransferRequestWithBody(server, "application/json", bodyReader)
+}
+
+// NewClaimTransferRequestWithBody constructs an http.Request for the ClaimTransfer method, with any body, and a specified content type
+func NewClaimTransferRequestWithBody(server string, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/transfer-claims")
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodPost, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
 
 	return req, nil
 }
@@ -5145,6 +8845,90 @@ func NewGetVolumeRequest(server string, volume VolumeRef) (*http.Request, error)
 	return req, nil
 }
 
+// NewUpdateVolumeRequest calls the generic UpdateVolume builder with application/json body
+func NewUpdateVolumeRequest(server string, volume VolumeRef, params *UpdateVolumeParams, body UpdateVolumeJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewUpdateVolumeRequestWithBody(server, volume, params, "application/json", bodyReader)
+}
+
+// NewUpdateVolumeRequestWithBody constructs an http.Request for the UpdateVolume method, with any body, and a specified content type
+func NewUpdateVolumeRequestWithBody(server string, volume VolumeRef, params *UpdateVolumeParams, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "volume", volume, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/volumes/%s", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodPatch, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
+
+	if params != nil {
+
+		if params.IdempotencyKey != nil {
+			var headerParam0 string
+
+			headerParam0, err = runtime.StyleParamWithOptions("simple", false, "Idempotency-Key", *params.IdempotencyKey, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+			if err != nil {
+				return nil, err
+			}
+
+			req.Header.Set("Idempotency-Key", headerParam0)
+		}
+
+		if params.Prefer != nil {
+			var headerParam1 string
+
+			headerParam1, err = runtime.StyleParamWithOptions("simple", false, "Prefer", *params.Prefer, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+			if err != nil {
+				return nil, err
+			}
+
+			req.Header.Set("Prefer", headerParam1)
+		}
+
+		if params.IfMatch != nil {
+			var headerParam2 string
+
+			headerParam2, err = runtime.StyleParamWithOptions("simple", false, "If-Match", *params.IfMatch, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+			if err != nil {
+				return nil, err
+			}
+
+			req.Header.Set("If-Match", headerParam2)
+		}
+
+	}
+
+	return req, nil
+}
+
 // NewVolumeArrivedRequest calls the generic VolumeArrived builder with application/json body
 func NewVolumeArrivedRequest(server string, volume VolumeRef, body VolumeArrivedJSONRequestBody) (*http.Request, error) {
 	var bodyReader io.Reader
@@ -5173,6 +8957,144 @@ func NewVolumeArrivedRequestWithBody(server string, volume VolumeRef, contentTyp
 	}
 
 	operationPath := fmt.Sprintf("/v1/volumes/%s/arrived", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodPost, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
+
+	return req, nil
+}
+
+// NewListVolumeBackupsRequest constructs an http.Request for the ListVolumeBackups method
+func NewListVolumeBackupsRequest(server string, volume VolumeRef, params *ListVolumeBackupsParams) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "volume", volume, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/volumes/%s/backups", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+		// queryValues collects non-styled parameters (passthrough, JSON)
+		// that are safe to round-trip through url.Values.Encode().
+		queryValues := queryURL.Query()
+		// rawQueryFragments collects pre-encoded query fragments from
+		// styled parameters, preserving literal commas as delimiters
+		// per the OpenAPI spec (e.g. "color=blue,black,brown").
+		var rawQueryFragments []string
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", true, "target", params.Target, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "string", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if encoded := queryValues.Encode(); encoded != "" {
+			rawQueryFragments = append(rawQueryFragments, encoded)
+		}
+		queryURL.RawQuery = strings.Join(rawQueryFragments, "&")
+	}
+
+	req, err := http.NewRequest(http.MethodGet, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	return req, nil
+}
+
+// NewGetVolumeClientsRequest constructs an http.Request for the GetVolumeClients method
+func NewGetVolumeClientsRequest(server string, volume VolumeRef) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "volume", volume, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/volumes/%s/clients", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodGet, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	return req, nil
+}
+
+// NewChangeVolumeClientRequest calls the generic ChangeVolumeClient builder with application/json body
+func NewChangeVolumeClientRequest(server string, volume VolumeRef, body ChangeVolumeClientJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewChangeVolumeClientRequestWithBody(server, volume, "application/json", bodyReader)
+}
+
+// NewChangeVolumeClientRequestWithBody constructs an http.Request for the ChangeVolumeClient method, with any body, and a specified content type
+func NewChangeVolumeClientRequestWithBody(server string, volume VolumeRef, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "volume", volume, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/volumes/%s/clients", pathParam0)
 	if operationPath[0] == '/' {
 		operationPath = "." + operationPath
 	}
@@ -5230,6 +9152,209 @@ func NewChangeCopiesRequestWithBody(server string, volume VolumeRef, contentType
 	}
 
 	req, err := http.NewRequest(http.MethodPost, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
+
+	return req, nil
+}
+
+// NewMoveCopyRequest calls the generic MoveCopy builder with application/json body
+func NewMoveCopyRequest(server string, volume VolumeRef, body MoveCopyJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewMoveCopyRequestWithBody(server, volume, "application/json", bodyReader)
+}
+
+// NewMoveCopyRequestWithBody constructs an http.Request for the MoveCopy method, with any body, and a specified content type
+func NewMoveCopyRequestWithBody(server string, volume VolumeRef, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "volume", volume, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/volumes/%s/copies/move", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodPost, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
+
+	return req, nil
+}
+
+// NewSetCopyPolicyRequest calls the generic SetCopyPolicy builder with application/json body
+func NewSetCopyPolicyRequest(server string, volume VolumeRef, params *SetCopyPolicyParams, body SetCopyPolicyJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewSetCopyPolicyRequestWithBody(server, volume, params, "application/json", bodyReader)
+}
+
+// NewSetCopyPolicyRequestWithBody constructs an http.Request for the SetCopyPolicy method, with any body, and a specified content type
+func NewSetCopyPolicyRequestWithBody(server string, volume VolumeRef, params *SetCopyPolicyParams, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "volume", volume, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/volumes/%s/copies/policy", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodPut, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
+
+	if params != nil {
+
+		if params.IfMatch != nil {
+			var headerParam0 string
+
+			headerParam0, err = runtime.StyleParamWithOptions("simple", false, "If-Match", *params.IfMatch, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+			if err != nil {
+				return nil, err
+			}
+
+			req.Header.Set("If-Match", headerParam0)
+		}
+
+	}
+
+	return req, nil
+}
+
+// NewVolumeFlattenedRequest calls the generic VolumeFlattened builder with application/json body
+func NewVolumeFlattenedRequest(server string, volume VolumeRef, body VolumeFlattenedJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewVolumeFlattenedRequestWithBody(server, volume, "application/json", bodyReader)
+}
+
+// NewVolumeFlattenedRequestWithBody constructs an http.Request for the VolumeFlattened method, with any body, and a specified content type
+func NewVolumeFlattenedRequestWithBody(server string, volume VolumeRef, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "volume", volume, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/volumes/%s/flattened", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodPost, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
+
+	return req, nil
+}
+
+// NewReserveGrowthRequest calls the generic ReserveGrowth builder with application/json body
+func NewReserveGrowthRequest(server string, volume VolumeRef, body ReserveGrowthJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewReserveGrowthRequestWithBody(server, volume, "application/json", bodyReader)
+}
+
+// NewReserveGrowthRequestWithBody constructs an http.Request for the ReserveGrowth method, with any body, and a specified content type
+func NewReserveGrowthRequestWithBody(server string, volume VolumeRef, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "volume", volume, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/volumes/%s/growth", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodPut, queryURL.String(), body)
 	if err != nil {
 		return nil, err
 	}
@@ -5438,6 +9563,243 @@ func NewAnnounceGatewayRequestWithBody(server string, volume VolumeRef, entryID 
 	return req, nil
 }
 
+// NewRecordVolumeKeysRequest calls the generic RecordVolumeKeys builder with application/json body
+func NewRecordVolumeKeysRequest(server string, volume VolumeRef, body RecordVolumeKeysJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewRecordVolumeKeysRequestWithBody(server, volume, "application/json", bodyReader)
+}
+
+// NewRecordVolumeKeysRequestWithBody constructs an http.Request for the RecordVolumeKeys method, with any body, and a specified content type
+func NewRecordVolumeKeysRequestWithBody(server string, volume VolumeRef, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "volume", volume, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/volumes/%s/keys", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodPut, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
+
+	return req, nil
+}
+
+// NewRewrapVolumeKeysRequest calls the generic RewrapVolumeKeys builder with application/json body
+func NewRewrapVolumeKeysRequest(server string, volume VolumeRef, body RewrapVolumeKeysJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewRewrapVolumeKeysRequestWithBody(server, volume, "application/json", bodyReader)
+}
+
+// NewRewrapVolumeKeysRequestWithBody constructs an http.Request for the RewrapVolumeKeys method, with any body, and a specified content type
+func NewRewrapVolumeKeysRequestWithBody(server string, volume VolumeRef, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "volume", volume, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/volumes/%s/keys/rewrap", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodPost, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
+
+	return req, nil
+}
+
+// NewUnwrapVolumeKeysRequest calls the generic UnwrapVolumeKeys builder with application/json body
+func NewUnwrapVolumeKeysRequest(server string, volume VolumeRef, body UnwrapVolumeKeysJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewUnwrapVolumeKeysRequestWithBody(server, volume, "application/json", bodyReader)
+}
+
+// NewUnwrapVolumeKeysRequestWithBody constructs an http.Request for the UnwrapVolumeKeys method, with any body, and a specified content type
+func NewUnwrapVolumeKeysRequestWithBody(server string, volume VolumeRef, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "volume", volume, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/volumes/%s/keys/unwrap", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodPost, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
+
+	return req, nil
+}
+
+// NewGetVolumeLimitsRequest constructs an http.Request for the GetVolumeLimits method
+func NewGetVolumeLimitsRequest(server string, volume VolumeRef) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "volume", volume, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/volumes/%s/limits", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodGet, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	return req, nil
+}
+
+// NewSetVolumeLimitsRequest calls the generic SetVolumeLimits builder with application/json body
+func NewSetVolumeLimitsRequest(server string, volume VolumeRef, params *SetVolumeLimitsParams, body SetVolumeLimitsJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewSetVolumeLimitsRequestWithBody(server, volume, params, "application/json", bodyReader)
+}
+
+// NewSetVolumeLimitsRequestWithBody constructs an http.Request for the SetVolumeLimits method, with any body, and a specified content type
+func NewSetVolumeLimitsRequestWithBody(server string, volume VolumeRef, params *SetVolumeLimitsParams, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "volume", volume, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/volumes/%s/limits", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodPut, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
+
+	if params != nil {
+
+		if params.IfMatch != nil {
+			var headerParam0 string
+
+			headerParam0, err = runtime.StyleParamWithOptions("simple", false, "If-Match", *params.IfMatch, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+			if err != nil {
+				return nil, err
+			}
+
+			req.Header.Set("If-Match", headerParam0)
+		}
+
+	}
+
+	return req, nil
+}
+
 // NewReplaceVolumeLogRequest calls the generic ReplaceVolumeLog builder with application/json body
 func NewReplaceVolumeLogRequest(server string, volume VolumeRef, params *ReplaceVolumeLogParams, body ReplaceVolumeLogJSONRequestBody) (*http.Request, error) {
 	var bodyReader io.Reader
@@ -5500,6 +9862,101 @@ func NewReplaceVolumeLogRequestWithBody(server string, volume VolumeRef, params 
 	return req, nil
 }
 
+// NewUnmapVolumeRequest constructs an http.Request for the UnmapVolume method
+func NewUnmapVolumeRequest(server string, volume VolumeRef, host string) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "volume", volume, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	var pathParam1 string
+
+	pathParam1, err = runtime.StyleParamWithOptions("simple", false, "host", host, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/volumes/%s/mappings/%s", pathParam0, pathParam1)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodDelete, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	return req, nil
+}
+
+// NewMapVolumeRequest calls the generic MapVolume builder with application/json body
+func NewMapVolumeRequest(server string, volume VolumeRef, host string, body MapVolumeJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewMapVolumeRequestWithBody(server, volume, host, "application/json", bodyReader)
+}
+
+// NewMapVolumeRequestWithBody constructs an http.Request for the MapVolume method, with any body, and a specified content type
+func NewMapVolumeRequestWithBody(server string, volume VolumeRef, host string, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "volume", volume, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	var pathParam1 string
+
+	pathParam1, err = runtime.StyleParamWithOptions("simple", false, "host", host, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/volumes/%s/mappings/%s", pathParam0, pathParam1)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodPut, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
+
+	return req, nil
+}
+
 // NewMoveVolumeRequest calls the generic MoveVolume builder with application/json body
 func NewMoveVolumeRequest(server string, volume VolumeRef, body MoveVolumeJSONRequestBody) (*http.Request, error) {
 	var bodyReader io.Reader
@@ -5548,18 +10005,18 @@ func NewMoveVolumeRequestWithBody(server string, volume VolumeRef, contentType s
 }
 
 // NewRenameVolumeRequest calls the generic RenameVolume builder with application/json body
-func NewRenameVolumeRequest(server string, volume VolumeRef, body RenameVolumeJSONRequestBody) (*http.Request, error) {
+func NewRenameVolumeRequest(server string, volume VolumeRef, params *RenameVolumeParams, body RenameVolumeJSONRequestBody) (*http.Request, error) {
 	var bodyReader io.Reader
 	buf, err := json.Marshal(body)
 	if err != nil {
 		return nil, err
 	}
 	bodyReader = bytes.NewReader(buf)
-	return NewRenameVolumeRequestWithBody(server, volume, "application/json", bodyReader)
+	return NewRenameVolumeRequestWithBody(server, volume, params, "application/json", bodyReader)
 }
 
 // NewRenameVolumeRequestWithBody constructs an http.Request for the RenameVolume method, with any body, and a specified content type
-func NewRenameVolumeRequestWithBody(server string, volume VolumeRef, contentType string, body io.Reader) (*http.Request, error) {
+func NewRenameVolumeRequestWithBody(server string, volume VolumeRef, params *RenameVolumeParams, contentType string, body io.Reader) (*http.Request, error) {
 	var err error
 
 	var pathParam0 string
@@ -5585,6 +10042,362 @@ func NewRenameVolumeRequestWithBody(server string, volume VolumeRef, contentType
 	}
 
 	req, err := http.NewRequest(http.MethodPut, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
+
+	if params != nil {
+
+		if params.IfMatch != nil {
+			var headerParam0 string
+
+			headerParam0, err = runtime.StyleParamWithOptions("simple", false, "If-Match", *params.IfMatch, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+			if err != nil {
+				return nil, err
+			}
+
+			req.Header.Set("If-Match", headerParam0)
+		}
+
+	}
+
+	return req, nil
+}
+
+// NewGetProtectionRequest constructs an http.Request for the GetProtection method
+func NewGetProtectionRequest(server string, volume VolumeRef) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "volume", volume, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/volumes/%s/protection", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodGet, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	return req, nil
+}
+
+// NewSetProtectionRequest calls the generic SetProtection builder with application/json body
+func NewSetProtectionRequest(server string, volume VolumeRef, params *SetProtectionParams, body SetProtectionJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewSetProtectionRequestWithBody(server, volume, params, "application/json", bodyReader)
+}
+
+// NewSetProtectionRequestWithBody constructs an http.Request for the SetProtection method, with any body, and a specified content type
+func NewSetProtectionRequestWithBody(server string, volume VolumeRef, params *SetProtectionParams, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "volume", volume, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/volumes/%s/protection", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodPatch, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
+
+	if params != nil {
+
+		if params.IfMatch != nil {
+			var headerParam0 string
+
+			headerParam0, err = runtime.StyleParamWithOptions("simple", false, "If-Match", *params.IfMatch, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+			if err != nil {
+				return nil, err
+			}
+
+			req.Header.Set("If-Match", headerParam0)
+		}
+
+	}
+
+	return req, nil
+}
+
+// NewReportProtectionRequest calls the generic ReportProtection builder with application/json body
+func NewReportProtectionRequest(server string, volume VolumeRef, body ReportProtectionJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewReportProtectionRequestWithBody(server, volume, "application/json", bodyReader)
+}
+
+// NewReportProtectionRequestWithBody constructs an http.Request for the ReportProtection method, with any body, and a specified content type
+func NewReportProtectionRequestWithBody(server string, volume VolumeRef, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "volume", volume, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/volumes/%s/protection/report", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodPost, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
+
+	return req, nil
+}
+
+// NewUnpublishVolumeRequest constructs an http.Request for the UnpublishVolume method
+func NewUnpublishVolumeRequest(server string, volume VolumeRef, params *UnpublishVolumeParams) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "volume", volume, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/volumes/%s/publication", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+		// queryValues collects non-styled parameters (passthrough, JSON)
+		// that are safe to round-trip through url.Values.Encode().
+		queryValues := queryURL.Query()
+		// rawQueryFragments collects pre-encoded query fragments from
+		// styled parameters, preserving literal commas as delimiters
+		// per the OpenAPI spec (e.g. "color=blue,black,brown").
+		var rawQueryFragments []string
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", true, "force", params.Force, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "boolean", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if encoded := queryValues.Encode(); encoded != "" {
+			rawQueryFragments = append(rawQueryFragments, encoded)
+		}
+		queryURL.RawQuery = strings.Join(rawQueryFragments, "&")
+	}
+
+	req, err := http.NewRequest(http.MethodDelete, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	return req, nil
+}
+
+// NewPublishVolumeRequest calls the generic PublishVolume builder with application/json body
+func NewPublishVolumeRequest(server string, volume VolumeRef, body PublishVolumeJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewPublishVolumeRequestWithBody(server, volume, "application/json", bodyReader)
+}
+
+// NewPublishVolumeRequestWithBody constructs an http.Request for the PublishVolume method, with any body, and a specified content type
+func NewPublishVolumeRequestWithBody(server string, volume VolumeRef, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "volume", volume, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/volumes/%s/publication", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodPut, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
+
+	return req, nil
+}
+
+// NewReportPublicationRequest calls the generic ReportPublication builder with application/json body
+func NewReportPublicationRequest(server string, volume VolumeRef, body ReportPublicationJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewReportPublicationRequestWithBody(server, volume, "application/json", bodyReader)
+}
+
+// NewReportPublicationRequestWithBody constructs an http.Request for the ReportPublication method, with any body, and a specified content type
+func NewReportPublicationRequestWithBody(server string, volume VolumeRef, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "volume", volume, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/volumes/%s/publication/report", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodPost, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
+
+	return req, nil
+}
+
+// NewReconcileVolumeRequest calls the generic ReconcileVolume builder with application/json body
+func NewReconcileVolumeRequest(server string, volume VolumeRef, body ReconcileVolumeJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewReconcileVolumeRequestWithBody(server, volume, "application/json", bodyReader)
+}
+
+// NewReconcileVolumeRequestWithBody constructs an http.Request for the ReconcileVolume method, with any body, and a specified content type
+func NewReconcileVolumeRequestWithBody(server string, volume VolumeRef, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "volume", volume, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/volumes/%s/reconcile", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodPost, queryURL.String(), body)
 	if err != nil {
 		return nil, err
 	}
@@ -5642,18 +10455,18 @@ func NewReportVolumeRequestWithBody(server string, volume VolumeRef, contentType
 }
 
 // NewResizeVolumeRequest calls the generic ResizeVolume builder with application/json body
-func NewResizeVolumeRequest(server string, volume VolumeRef, body ResizeVolumeJSONRequestBody) (*http.Request, error) {
+func NewResizeVolumeRequest(server string, volume VolumeRef, params *ResizeVolumeParams, body ResizeVolumeJSONRequestBody) (*http.Request, error) {
 	var bodyReader io.Reader
 	buf, err := json.Marshal(body)
 	if err != nil {
 		return nil, err
 	}
 	bodyReader = bytes.NewReader(buf)
-	return NewResizeVolumeRequestWithBody(server, volume, "application/json", bodyReader)
+	return NewResizeVolumeRequestWithBody(server, volume, params, "application/json", bodyReader)
 }
 
 // NewResizeVolumeRequestWithBody constructs an http.Request for the ResizeVolume method, with any body, and a specified content type
-func NewResizeVolumeRequestWithBody(server string, volume VolumeRef, contentType string, body io.Reader) (*http.Request, error) {
+func NewResizeVolumeRequestWithBody(server string, volume VolumeRef, params *ResizeVolumeParams, contentType string, body io.Reader) (*http.Request, error) {
 	var err error
 
 	var pathParam0 string
@@ -5684,6 +10497,43 @@ func NewResizeVolumeRequestWithBody(server string, volume VolumeRef, contentType
 	}
 
 	req.Header.Add("Content-Type", contentType)
+
+	if params != nil {
+
+		if params.Prefer != nil {
+			var headerParam0 string
+
+			headerParam0, err = runtime.StyleParamWithOptions("simple", false, "Prefer", *params.Prefer, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+			if err != nil {
+				return nil, err
+			}
+
+			req.Header.Set("Prefer", headerParam0)
+		}
+
+		if params.IdempotencyKey != nil {
+			var headerParam1 string
+
+			headerParam1, err = runtime.StyleParamWithOptions("simple", false, "Idempotency-Key", *params.IdempotencyKey, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+			if err != nil {
+				return nil, err
+			}
+
+			req.Header.Set("Idempotency-Key", headerParam1)
+		}
+
+		if params.IfMatch != nil {
+			var headerParam2 string
+
+			headerParam2, err = runtime.StyleParamWithOptions("simple", false, "If-Match", *params.IfMatch, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+			if err != nil {
+				return nil, err
+			}
+
+			req.Header.Set("If-Match", headerParam2)
+		}
+
+	}
 
 	return req, nil
 }
@@ -5730,6 +10580,90 @@ func NewRetireVolumeRequest(server string, volume VolumeRef, params *RetireVolum
 			}
 
 			req.Header.Set("If-Match", headerParam0)
+		}
+
+	}
+
+	return req, nil
+}
+
+// NewRollbackVolumeRequest calls the generic RollbackVolume builder with application/json body
+func NewRollbackVolumeRequest(server string, volume VolumeRef, params *RollbackVolumeParams, body RollbackVolumeJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewRollbackVolumeRequestWithBody(server, volume, params, "application/json", bodyReader)
+}
+
+// NewRollbackVolumeRequestWithBody constructs an http.Request for the RollbackVolume method, with any body, and a specified content type
+func NewRollbackVolumeRequestWithBody(server string, volume VolumeRef, params *RollbackVolumeParams, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "volume", volume, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/volumes/%s/rollback", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodPost, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
+
+	if params != nil {
+
+		if params.Prefer != nil {
+			var headerParam0 string
+
+			headerParam0, err = runtime.StyleParamWithOptions("simple", false, "Prefer", *params.Prefer, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+			if err != nil {
+				return nil, err
+			}
+
+			req.Header.Set("Prefer", headerParam0)
+		}
+
+		if params.IdempotencyKey != nil {
+			var headerParam1 string
+
+			headerParam1, err = runtime.StyleParamWithOptions("simple", false, "Idempotency-Key", *params.IdempotencyKey, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+			if err != nil {
+				return nil, err
+			}
+
+			req.Header.Set("Idempotency-Key", headerParam1)
+		}
+
+		if params.IfMatch != nil {
+			var headerParam2 string
+
+			headerParam2, err = runtime.StyleParamWithOptions("simple", false, "If-Match", *params.IfMatch, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+			if err != nil {
+				return nil, err
+			}
+
+			req.Header.Set("If-Match", headerParam2)
 		}
 
 	}
@@ -5892,7 +10826,7 @@ func NewCreateSnapshotRequestWithBody(server string, volume VolumeRef, params *C
 }
 
 // NewDeleteSnapshotRequest constructs an http.Request for the DeleteSnapshot method
-func NewDeleteSnapshotRequest(server string, volume VolumeRef, snapshot SnapshotRef) (*http.Request, error) {
+func NewDeleteSnapshotRequest(server string, volume VolumeRef, snapshot SnapshotRef, params *DeleteSnapshotParams) (*http.Request, error) {
 	var err error
 
 	var pathParam0 string
@@ -5925,6 +10859,165 @@ func NewDeleteSnapshotRequest(server string, volume VolumeRef, snapshot Snapshot
 	}
 
 	req, err := http.NewRequest(http.MethodDelete, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+
+		if params.Prefer != nil {
+			var headerParam0 string
+
+			headerParam0, err = runtime.StyleParamWithOptions("simple", false, "Prefer", *params.Prefer, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+			if err != nil {
+				return nil, err
+			}
+
+			req.Header.Set("Prefer", headerParam0)
+		}
+
+		if params.IdempotencyKey != nil {
+			var headerParam1 string
+
+			headerParam1, err = runtime.StyleParamWithOptions("simple", false, "Idempotency-Key", *params.IdempotencyKey, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+			if err != nil {
+				return nil, err
+			}
+
+			req.Header.Set("Idempotency-Key", headerParam1)
+		}
+
+	}
+
+	return req, nil
+}
+
+// NewGetSnapshotRequest constructs an http.Request for the GetSnapshot method
+func NewGetSnapshotRequest(server string, volume VolumeRef, snapshot SnapshotRef) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "volume", volume, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	var pathParam1 string
+
+	pathParam1, err = runtime.StyleParamWithOptions("simple", false, "snapshot", snapshot, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/volumes/%s/snapshots/%s", pathParam0, pathParam1)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodGet, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	return req, nil
+}
+
+// NewListSnapshotChangesRequest constructs an http.Request for the ListSnapshotChanges method
+func NewListSnapshotChangesRequest(server string, volume VolumeRef, snapshot SnapshotRef, params *ListSnapshotChangesParams) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "volume", volume, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	var pathParam1 string
+
+	pathParam1, err = runtime.StyleParamWithOptions("simple", false, "snapshot", snapshot, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/volumes/%s/snapshots/%s/changes", pathParam0, pathParam1)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+		// queryValues collects non-styled parameters (passthrough, JSON)
+		// that are safe to round-trip through url.Values.Encode().
+		queryValues := queryURL.Query()
+		// rawQueryFragments collects pre-encoded query fragments from
+		// styled parameters, preserving literal commas as delimiters
+		// per the OpenAPI spec (e.g. "color=blue,black,brown").
+		var rawQueryFragments []string
+
+		if params.Since != nil {
+
+			if queryFrag, err := runtime.StyleParamWithOptions("form", true, "since", *params.Since, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "string", Format: ""}); err != nil {
+				return nil, err
+			} else {
+				for _, qp := range strings.Split(queryFrag, "&") {
+					rawQueryFragments = append(rawQueryFragments, qp)
+				}
+			}
+
+		}
+
+		if params.Limit != nil {
+
+			if queryFrag, err := runtime.StyleParamWithOptions("form", true, "limit", *params.Limit, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "integer", Format: "int32"}); err != nil {
+				return nil, err
+			} else {
+				for _, qp := range strings.Split(queryFrag, "&") {
+					rawQueryFragments = append(rawQueryFragments, qp)
+				}
+			}
+
+		}
+
+		if params.Continue != nil {
+
+			if queryFrag, err := runtime.StyleParamWithOptions("form", true, "continue", *params.Continue, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "string", Format: ""}); err != nil {
+				return nil, err
+			} else {
+				for _, qp := range strings.Split(queryFrag, "&") {
+					rawQueryFragments = append(rawQueryFragments, qp)
+				}
+			}
+
+		}
+
+		if encoded := queryValues.Encode(); encoded != "" {
+			rawQueryFragments = append(rawQueryFragments, encoded)
+		}
+		queryURL.RawQuery = strings.Join(rawQueryFragments, "&")
+	}
+
+	req, err := http.NewRequest(http.MethodGet, queryURL.String(), nil)
 	if err != nil {
 		return nil, err
 	}
@@ -6099,6 +11192,33 @@ type ClientWithResponsesInterface interface {
 	// Corresponds with PUT /v1/daemons/{daemon_id} (the `RegisterDaemon` operationId).
 	RegisterDaemonWithResponse(ctx context.Context, daemonID DaemonRef, body RegisterDaemonJSONRequestBody, reqEditors ...RequestEditorFn) (*RegisterDaemonResponse, error)
 
+	// ForgetDiskWithResponse Remove a former store disk from the cluster's list
+	//
+	// No volume may have a copy on the disk, and its daemon must no longer offer it. No file is deleted.
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with DELETE /v1/daemons/{daemon_id}/disks/{number} (the `ForgetDisk` operationId).
+	ForgetDiskWithResponse(ctx context.Context, daemonID DaemonRef, number DiskNumber, reqEditors ...RequestEditorFn) (*ForgetDiskResponse, error)
+
+	// DrainDiskWithBodyWithResponse Begin or end the drain of one store disk
+	//
+	// A draining disk gets no new copies, and its copies move to other disks. The drain also ends when the disk is replaced.
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PUT /v1/daemons/{daemon_id}/disks/{number} (the `DrainDisk` operationId).
+	DrainDiskWithBodyWithResponse(ctx context.Context, daemonID DaemonRef, number DiskNumber, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*DrainDiskResponse, error)
+
+	// DrainDiskWithResponse Begin or end the drain of one store disk
+	//
+	// A draining disk gets no new copies, and its copies move to other disks. The drain also ends when the disk is replaced.
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PUT /v1/daemons/{daemon_id}/disks/{number} (the `DrainDisk` operationId).
+	DrainDiskWithResponse(ctx context.Context, daemonID DaemonRef, number DiskNumber, body DrainDiskJSONRequestBody, reqEditors ...RequestEditorFn) (*DrainDiskResponse, error)
+
 	// DrainDaemonWithResponse Drain a daemon, which moves its replicas to other daemons and places no new replicas on it
 	//
 	// The daemon stays in this state until it is undrained. Tasks move its replicas one by one, within the limits, and the volumes' gateways move
@@ -6129,6 +11249,55 @@ type ClientWithResponsesInterface interface {
 	//
 	// Corresponds with POST /v1/daemons/{daemon_id}/heartbeat (the `HeartbeatDaemon` operationId).
 	HeartbeatDaemonWithResponse(ctx context.Context, daemonID DaemonRef, body HeartbeatDaemonJSONRequestBody, reqEditors ...RequestEditorFn) (*HeartbeatDaemonResponse, error)
+
+	// EndMaintenanceWithResponse End the maintenance of a daemon
+	//
+	// If the daemon has been down for the grace time, rebuilds start at once. Gateways don't move back. Without a maintenance, nothing changes.
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with DELETE /v1/daemons/{daemon_id}/maintenance (the `EndMaintenance` operationId).
+	EndMaintenanceWithResponse(ctx context.Context, daemonID DaemonRef, reqEditors ...RequestEditorFn) (*EndMaintenanceResponse, error)
+
+	// BeginMaintenanceWithBodyWithResponse Put a daemon into maintenance for a limited time
+	//
+	// The gateways of published volumes move to other agents. The daemon keeps its replicas and copies, and gets new ones only if
+	// no other daemon can take them. While it is down, they are not rebuilt, unless their log or volume loses another replica or copy.
+	// The maintenance ends by itself. A repeated request sets a new end.
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PUT /v1/daemons/{daemon_id}/maintenance (the `BeginMaintenance` operationId).
+	BeginMaintenanceWithBodyWithResponse(ctx context.Context, daemonID DaemonRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*BeginMaintenanceResponse, error)
+
+	// BeginMaintenanceWithResponse Put a daemon into maintenance for a limited time
+	//
+	// The gateways of published volumes move to other agents. The daemon keeps its replicas and copies, and gets new ones only if
+	// no other daemon can take them. While it is down, they are not rebuilt, unless their log or volume loses another replica or copy.
+	// The maintenance ends by itself. A repeated request sets a new end.
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PUT /v1/daemons/{daemon_id}/maintenance (the `BeginMaintenance` operationId).
+	BeginMaintenanceWithResponse(ctx context.Context, daemonID DaemonRef, body BeginMaintenanceJSONRequestBody, reqEditors ...RequestEditorFn) (*BeginMaintenanceResponse, error)
+
+	// AnnounceProxyWithBodyWithResponse Announce an NBD proxy, and get the published volumes
+	//
+	// An agent with `--nbd-listen` keeps such a request open. The announcement ends with the daemon's lease.
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PUT /v1/daemons/{daemon_id}/proxy (the `AnnounceProxy` operationId).
+	AnnounceProxyWithBodyWithResponse(ctx context.Context, daemonID DaemonRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*AnnounceProxyResponse, error)
+
+	// AnnounceProxyWithResponse Announce an NBD proxy, and get the published volumes
+	//
+	// An agent with `--nbd-listen` keeps such a request open. The announcement ends with the daemon's lease.
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PUT /v1/daemons/{daemon_id}/proxy (the `AnnounceProxy` operationId).
+	AnnounceProxyWithResponse(ctx context.Context, daemonID DaemonRef, body AnnounceProxyJSONRequestBody, reqEditors ...RequestEditorFn) (*AnnounceProxyResponse, error)
 
 	// ReportStoreWithBodyWithResponse Report the disk that a daemon offers for copies of volumes
 	//
@@ -6169,6 +11338,34 @@ type ClientWithResponsesInterface interface {
 	// Corresponds with POST /v1/daemons/{daemon_id}/undrain (the `UndrainDaemon` operationId).
 	UndrainDaemonWithResponse(ctx context.Context, daemonID DaemonRef, params *UndrainDaemonParams, reqEditors ...RequestEditorFn) (*UndrainDaemonResponse, error)
 
+	// ListDestinationsWithResponse List the destinations of notifications, and the silences
+	//
+	// A destination is a file on the API servers' hosts, which `graven notify add` writes. The API neither takes nor
+	// returns its secrets.
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with GET /v1/destinations (the `ListDestinations` operationId).
+	ListDestinationsWithResponse(ctx context.Context, reqEditors ...RequestEditorFn) (*ListDestinationsResponse, error)
+
+	// ForgetDestinationWithResponse Forget a destination that no API server has
+	//
+	// This ends its alarm, and drops its waiting messages. A destination whose file a server has appears again.
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with DELETE /v1/destinations/{destination} (the `ForgetDestination` operationId).
+	ForgetDestinationWithResponse(ctx context.Context, destination PolicyName, reqEditors ...RequestEditorFn) (*ForgetDestinationResponse, error)
+
+	// TestDestinationWithResponse Send a test message
+	//
+	// The API server that gets the request sends the message, and waits for up to 8 s. Silences don't apply.
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/destinations/{destination}/test (the `TestDestination` operationId).
+	TestDestinationWithResponse(ctx context.Context, destination PolicyName, reqEditors ...RequestEditorFn) (*TestDestinationResponse, error)
+
 	// GetEventsWithResponse Follow changes as server-sent events
 	//
 	// Each event has its kind in the `event:` line, an `Event` object in the `data:` line, and in the `id:` line the
@@ -6202,6 +11399,109 @@ type ClientWithResponsesInterface interface {
 	//
 	// Corresponds with GET /v1/history (the `GetHistory` operationId).
 	GetHistoryWithResponse(ctx context.Context, params *GetHistoryParams, reqEditors ...RequestEditorFn) (*GetHistoryResponse, error)
+
+	// ClaimJobWithBodyWithResponse Wait for a job, and become its owner
+	//
+	// Agents and gateways keep such a request open. The owner renews its claim with reports, and sends the header
+	// `Graven-Job: JOB_ID.CLAIM_ID` with every other request that it makes for the job. With that header the owner passes the
+	// job's lock, and an agent has the rights of the job's creator on the job's volumes. After the claim has ended, such a
+	// request is refused with 409 `job-lost`.
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/job-claims (the `ClaimJob` operationId).
+	ClaimJobWithBodyWithResponse(ctx context.Context, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*ClaimJobResponse, error)
+
+	// ClaimJobWithResponse Wait for a job, and become its owner
+	//
+	// Agents and gateways keep such a request open. The owner renews its claim with reports, and sends the header
+	// `Graven-Job: JOB_ID.CLAIM_ID` with every other request that it makes for the job. With that header the owner passes the
+	// job's lock, and an agent has the rights of the job's creator on the job's volumes. After the claim has ended, such a
+	// request is refused with 409 `job-lost`.
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/job-claims (the `ClaimJob` operationId).
+	ClaimJobWithResponse(ctx context.Context, body ClaimJobJSONRequestBody, reqEditors ...RequestEditorFn) (*ClaimJobResponse, error)
+
+	// ListJobsWithResponse List jobs, the newest first
+	//
+	// A job that has ended is listed for at least a day, unless 10,000 newer jobs have ended.
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with GET /v1/jobs (the `ListJobs` operationId).
+	ListJobsWithResponse(ctx context.Context, params *ListJobsParams, reqEditors ...RequestEditorFn) (*ListJobsResponse, error)
+
+	// CreateJobWithBodyWithResponse Create, snapshot, clone, resize, roll back, flatten, move, check or delete a volume
+	//
+	// The server checks the caller's rights and records the job. The job then outlives the client, the server and its owner.
+	// The server waits for the job's end for 5 seconds, or as long as `Prefer` says. If the job fails in that time, the answer
+	// is the job's problem, with `job_id`.
+	//
+	// The jobs of a volume run in the order of their arrival, with one `flatten`, `move` or `check` beside them. `JobRequest`
+	// says which kinds are exclusive: they are refused while the volume has a
+	// gateway, a guest or another job, and no gateway can open the volume until they have ended.
+	//
+	// `If-Match` takes the volume's `ETag`. Send it with an exclusive job: a restore of etcd forgets idempotency keys, but
+	// changes all ETags, so a repeated request can't destroy later writes.
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/jobs (the `CreateJob` operationId).
+	CreateJobWithBodyWithResponse(ctx context.Context, params *CreateJobParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*CreateJobResponse, error)
+
+	// CreateJobWithResponse Create, snapshot, clone, resize, roll back, flatten, move, check or delete a volume
+	//
+	// The server checks the caller's rights and records the job. The job then outlives the client, the server and its owner.
+	// The server waits for the job's end for 5 seconds, or as long as `Prefer` says. If the job fails in that time, the answer
+	// is the job's problem, with `job_id`.
+	//
+	// The jobs of a volume run in the order of their arrival, with one `flatten`, `move` or `check` beside them. `JobRequest`
+	// says which kinds are exclusive: they are refused while the volume has a
+	// gateway, a guest or another job, and no gateway can open the volume until they have ended.
+	//
+	// `If-Match` takes the volume's `ETag`. Send it with an exclusive job: a restore of etcd forgets idempotency keys, but
+	// changes all ETags, so a repeated request can't destroy later writes.
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/jobs (the `CreateJob` operationId).
+	CreateJobWithResponse(ctx context.Context, params *CreateJobParams, body CreateJobJSONRequestBody, reqEditors ...RequestEditorFn) (*CreateJobResponse, error)
+
+	// CancelJobWithResponse Cancel or abandon a job
+	//
+	// A job that no owner has begun is cancelled at once. The owner of a stoppable job (see `JobRequest`) is told to stop, and the job is
+	// cancelled when the owner has stopped. Any other job that has begun may have changed the volume, and can only be abandoned.
+	// The job's creator, the volume's owners and admins may call this.
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with DELETE /v1/jobs/{job_id} (the `CancelJob` operationId).
+	CancelJobWithResponse(ctx context.Context, jobID JobRef, params *CancelJobParams, reqEditors ...RequestEditorFn) (*CancelJobResponse, error)
+
+	// GetJobWithResponse Get a job, or wait for its end
+	//
+	// With `Prefer`, the server waits for the job's end. A job that has failed is answered with 200, and has a `problem`.
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with GET /v1/jobs/{job_id} (the `GetJob` operationId).
+	GetJobWithResponse(ctx context.Context, jobID JobRef, params *GetJobParams, reqEditors ...RequestEditorFn) (*GetJobResponse, error)
+
+	// ReportJobWithBodyWithResponse Renew the claim on a job, and report the job's progress or its end
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/jobs/{job_id}/report (the `ReportJob` operationId).
+	ReportJobWithBodyWithResponse(ctx context.Context, jobID JobRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*ReportJobResponse, error)
+
+	// ReportJobWithResponse Renew the claim on a job, and report the job's progress or its end
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/jobs/{job_id}/report (the `ReportJob` operationId).
+	ReportJobWithResponse(ctx context.Context, jobID JobRef, body ReportJobJSONRequestBody, reqEditors ...RequestEditorFn) (*ReportJobResponse, error)
 
 	// ListJournalWithResponse List the journal's entries, the newest first
 	//
@@ -6459,6 +11759,15 @@ type ClientWithResponsesInterface interface {
 	// Corresponds with POST /v1/logs/{log}/replicas (the `ChangeReplicas` operationId).
 	ChangeReplicasWithResponse(ctx context.Context, log LogRef, body ChangeReplicasJSONRequestBody, reqEditors ...RequestEditorFn) (*ChangeReplicasResponse, error)
 
+	// ListMasterKeysWithResponse List the master keys, and the volumes that need them
+	//
+	// The list has the keys in this server's folder, and all keys that volumes need. The server tries each of these.
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with GET /v1/master-keys (the `ListMasterKeys` operationId).
+	ListMasterKeysWithResponse(ctx context.Context, reqEditors ...RequestEditorFn) (*ListMasterKeysResponse, error)
+
 	// ListOperatorsWithResponse List the control plane's tasks, ordered by ID
 	//
 	// Lists the tasks that run, those that ended within the last hours, and of the planned ones those that are next.
@@ -6534,12 +11843,182 @@ type ClientWithResponsesInterface interface {
 	// Corresponds with GET /v1/placements (the `GetPlacement` operationId).
 	GetPlacementWithResponse(ctx context.Context, params *GetPlacementParams, reqEditors ...RequestEditorFn) (*GetPlacementResponse, error)
 
+	// ListPoliciesWithResponse List the policies for snapshots and backups
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with GET /v1/policies (the `ListPolicies` operationId).
+	ListPoliciesWithResponse(ctx context.Context, reqEditors ...RequestEditorFn) (*ListPoliciesResponse, error)
+
+	// DeletePolicyWithResponse Delete a policy
+	//
+	// Its snapshots and backups stay.
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with DELETE /v1/policies/{policy} (the `DeletePolicy` operationId).
+	DeletePolicyWithResponse(ctx context.Context, policy PolicyName, reqEditors ...RequestEditorFn) (*DeletePolicyResponse, error)
+
+	// GetPolicyWithResponse Get a policy
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with GET /v1/policies/{policy} (the `GetPolicy` operationId).
+	GetPolicyWithResponse(ctx context.Context, policy PolicyName, reqEditors ...RequestEditorFn) (*GetPolicyResponse, error)
+
+	// SetPolicyWithBodyWithResponse Create or replace a policy
+	//
+	// The policy takes a snapshot of each of its volumes once in each interval, and backs it up if it names a
+	// target. It deletes its own snapshots and backups that no count keeps, so a lower count takes effect at once.
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PUT /v1/policies/{policy} (the `SetPolicy` operationId).
+	SetPolicyWithBodyWithResponse(ctx context.Context, policy PolicyName, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*SetPolicyResponse, error)
+
+	// SetPolicyWithResponse Create or replace a policy
+	//
+	// The policy takes a snapshot of each of its volumes once in each interval, and backs it up if it names a
+	// target. It deletes its own snapshots and backups that no count keeps, so a lower count takes effect at once.
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PUT /v1/policies/{policy} (the `SetPolicy` operationId).
+	SetPolicyWithResponse(ctx context.Context, policy PolicyName, body SetPolicyJSONRequestBody, reqEditors ...RequestEditorFn) (*SetPolicyResponse, error)
+
+	// ListQuotasWithResponse List the quotas and their use, ordered by kind and name
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with GET /v1/quotas (the `ListQuotas` operationId).
+	ListQuotasWithResponse(ctx context.Context, reqEditors ...RequestEditorFn) (*ListQuotasResponse, error)
+
+	// DeleteQuotaWithResponse Remove a quota
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with DELETE /v1/quotas/{kind}/{name} (the `DeleteQuota` operationId).
+	DeleteQuotaWithResponse(ctx context.Context, kind QuotaKind, name string, reqEditors ...RequestEditorFn) (*DeleteQuotaResponse, error)
+
+	// GetQuotaWithResponse Get a quota and its use
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with GET /v1/quotas/{kind}/{name} (the `GetQuota` operationId).
+	GetQuotaWithResponse(ctx context.Context, kind QuotaKind, name string, reqEditors ...RequestEditorFn) (*GetQuotaResponse, error)
+
+	// SetQuotaWithBodyWithResponse Create or replace the quota of an owner or a group
+	//
+	// A quota refuses to create, grow or give away a volume beyond it, with `quota-exceeded`. It refuses no write,
+	// snapshot, rollback or adoption. A quota below the present use is accepted, and is `exceeded`.
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PUT /v1/quotas/{kind}/{name} (the `SetQuota` operationId).
+	SetQuotaWithBodyWithResponse(ctx context.Context, kind QuotaKind, name string, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*SetQuotaResponse, error)
+
+	// SetQuotaWithResponse Create or replace the quota of an owner or a group
+	//
+	// A quota refuses to create, grow or give away a volume beyond it, with `quota-exceeded`. It refuses no write,
+	// snapshot, rollback or adoption. A quota below the present use is accepted, and is `exceeded`.
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PUT /v1/quotas/{kind}/{name} (the `SetQuota` operationId).
+	SetQuotaWithResponse(ctx context.Context, kind QuotaKind, name string, body SetQuotaJSONRequestBody, reqEditors ...RequestEditorFn) (*SetQuotaResponse, error)
+
+	// PlanRecoveryWithResponse Plan a restore, or a switch of sites
+	//
+	// The plan gives each volume a verdict with its reason, and each group one moment. It changes nothing: post the
+	// [jobs](#operation/createJob) for the verdicts with the state `planned`. The commands `graven backup restore`,
+	// `graven backup follow`, `graven volume promote` and `graven volume demote` follow the same plan.
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with GET /v1/recovery-plan (the `PlanRecovery` operationId).
+	PlanRecoveryWithResponse(ctx context.Context, params *PlanRecoveryParams, reqEditors ...RequestEditorFn) (*PlanRecoveryResponse, error)
+
+	// EndSilenceWithResponse End a silence
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with DELETE /v1/silences/{kind} (the `EndSilence` operationId).
+	EndSilenceWithResponse(ctx context.Context, kind string, reqEditors ...RequestEditorFn) (*EndSilenceResponse, error)
+
+	// BeginSilenceWithBodyWithResponse Withhold notifications for a limited time
+	//
+	// An incident that still lasts when the silence ends is told then. The ends of incidents that were told are sent
+	// all the same, and heartbeats go on. A repeated request sets a new end.
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PUT /v1/silences/{kind} (the `BeginSilence` operationId).
+	BeginSilenceWithBodyWithResponse(ctx context.Context, kind string, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*BeginSilenceResponse, error)
+
+	// BeginSilenceWithResponse Withhold notifications for a limited time
+	//
+	// An incident that still lasts when the silence ends is told then. The ends of incidents that were told are sent
+	// all the same, and heartbeats go on. A repeated request sets a new end.
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PUT /v1/silences/{kind} (the `BeginSilence` operationId).
+	BeginSilenceWithResponse(ctx context.Context, kind string, body BeginSilenceJSONRequestBody, reqEditors ...RequestEditorFn) (*BeginSilenceResponse, error)
+
+	// GetSpaceWithResponse Sum up the space on the cluster's own disks
+	//
+	// The figures follow the daemons' reports, which are up to 30 seconds old. The list of daemons has each disk.
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with GET /v1/space (the `GetSpace` operationId).
+	GetSpaceWithResponse(ctx context.Context, reqEditors ...RequestEditorFn) (*GetSpaceResponse, error)
+
 	// GetStatusWithResponse Show a summary of the cluster and its alarms
 	//
 	// Returns a wrapper object for the known response body format(s).
 	//
 	// Corresponds with GET /v1/status (the `GetStatus` operationId).
 	GetStatusWithResponse(ctx context.Context, reqEditors ...RequestEditorFn) (*GetStatusResponse, error)
+
+	// ListTargetsWithResponse List the backup targets
+	//
+	// A target is a file on the agents' hosts. The cluster knows only its name.
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with GET /v1/targets (the `ListTargets` operationId).
+	ListTargetsWithResponse(ctx context.Context, reqEditors ...RequestEditorFn) (*ListTargetsResponse, error)
+
+	// ListBackupsWithResponse List the backups in a target
+	//
+	// An agent that has the target's file reads the list, so it includes deleted volumes and those of other
+	// clusters. A client gets the backups of the volumes that it owned at the time, and an admin gets all.
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with GET /v1/targets/{target}/backups (the `ListBackups` operationId).
+	ListBackupsWithResponse(ctx context.Context, target PolicyName, params *ListBackupsParams, reqEditors ...RequestEditorFn) (*ListBackupsResponse, error)
+
+	// ClaimTransferWithBodyWithResponse Wait for a download or an upload, or accept one
+	//
+	// Agents and gateways keep such a request open. The answer offers a transfer. The caller then listens on a port, and repeats
+	// the request with `accept`. The first caller gets the transfer: the server that has the client's request connects to that port.
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/transfer-claims (the `ClaimTransfer` operationId).
+	ClaimTransferWithBodyWithResponse(ctx context.Context, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*ClaimTransferResponse, error)
+
+	// ClaimTransferWithResponse Wait for a download or an upload, or accept one
+	//
+	// Agents and gateways keep such a request open. The answer offers a transfer. The caller then listens on a port, and repeats
+	// the request with `accept`. The first caller gets the transfer: the server that has the client's request connects to that port.
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/transfer-claims (the `ClaimTransfer` operationId).
+	ClaimTransferWithResponse(ctx context.Context, body ClaimTransferJSONRequestBody, reqEditors ...RequestEditorFn) (*ClaimTransferResponse, error)
 
 	// ListVolumesWithResponse List the volumes, ordered by name or by another column
 	//
@@ -6599,6 +12078,28 @@ type ClientWithResponsesInterface interface {
 	// Corresponds with GET /v1/volumes/{volume} (the `GetVolume` operationId).
 	GetVolumeWithResponse(ctx context.Context, volume VolumeRef, reqEditors ...RequestEditorFn) (*GetVolumeResponse, error)
 
+	// UpdateVolumeWithBodyWithResponse Change a volume's name, size, limits, policies, copies or owner
+	//
+	// The server changes all settings in one transaction, or none. Growth is a job: the server checks the settings, lets the
+	// disk grow, and then changes the settings. After a 202, the settings have changed, and only the job can still fail.
+	// The body may also be declared as `application/merge-patch+json`.
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PATCH /v1/volumes/{volume} (the `UpdateVolume` operationId).
+	UpdateVolumeWithBodyWithResponse(ctx context.Context, volume VolumeRef, params *UpdateVolumeParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*UpdateVolumeResponse, error)
+
+	// UpdateVolumeWithResponse Change a volume's name, size, limits, policies, copies or owner
+	//
+	// The server changes all settings in one transaction, or none. Growth is a job: the server checks the settings, lets the
+	// disk grow, and then changes the settings. After a 202, the settings have changed, and only the job can still fail.
+	// The body may also be declared as `application/merge-patch+json`.
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PATCH /v1/volumes/{volume} (the `UpdateVolume` operationId).
+	UpdateVolumeWithResponse(ctx context.Context, volume VolumeRef, params *UpdateVolumeParams, body UpdateVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*UpdateVolumeResponse, error)
+
 	// VolumeArrivedWithBodyWithResponse Report that a volume has been copied completely to its new store
 	//
 	// The volume's gateway sends this request when all objects are in the last store in `stores`. The other store is added to `former_stores`. The
@@ -6618,6 +12119,43 @@ type ClientWithResponsesInterface interface {
 	//
 	// Corresponds with POST /v1/volumes/{volume}/arrived (the `VolumeArrived` operationId).
 	VolumeArrivedWithResponse(ctx context.Context, volume VolumeRef, body VolumeArrivedJSONRequestBody, reqEditors ...RequestEditorFn) (*VolumeArrivedResponse, error)
+
+	// ListVolumeBackupsWithResponse List the backups of a volume
+	//
+	// Agents read the targets in which the cluster knows backups of the volume, and those of its policies. For a deleted
+	// volume, [ask the target](#operation/listBackups).
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with GET /v1/volumes/{volume}/backups (the `ListVolumeBackups` operationId).
+	ListVolumeBackupsWithResponse(ctx context.Context, volume VolumeRef, params *ListVolumeBackupsParams, reqEditors ...RequestEditorFn) (*ListVolumeBackupsResponse, error)
+
+	// GetVolumeClientsWithResponse List the clients of a published volume
+	//
+	// The answer is read from etcd, so it is never out of date.
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with GET /v1/volumes/{volume}/clients (the `GetVolumeClients` operationId).
+	GetVolumeClientsWithResponse(ctx context.Context, volume VolumeRef, reqEditors ...RequestEditorFn) (*GetVolumeClientsResponse, error)
+
+	// ChangeVolumeClientWithBodyWithResponse Evict, admit or name a client of a published volume
+	//
+	// The request succeeds when the gateway has confirmed the change. No request of a client that has lost the disk takes effect after that.
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/volumes/{volume}/clients (the `ChangeVolumeClient` operationId).
+	ChangeVolumeClientWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*ChangeVolumeClientResponse, error)
+
+	// ChangeVolumeClientWithResponse Evict, admit or name a client of a published volume
+	//
+	// The request succeeds when the gateway has confirmed the change. No request of a client that has lost the disk takes effect after that.
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/volumes/{volume}/clients (the `ChangeVolumeClient` operationId).
+	ChangeVolumeClientWithResponse(ctx context.Context, volume VolumeRef, body ChangeVolumeClientJSONRequestBody, reqEditors ...RequestEditorFn) (*ChangeVolumeClientResponse, error)
 
 	// ChangeCopiesWithBodyWithResponse Get access to a volume's copies on the cluster's own disks, and change their list
 	//
@@ -6644,6 +12182,90 @@ type ClientWithResponsesInterface interface {
 	//
 	// Corresponds with POST /v1/volumes/{volume}/copies (the `ChangeCopies` operationId).
 	ChangeCopiesWithResponse(ctx context.Context, volume VolumeRef, body ChangeCopiesJSONRequestBody, reqEditors ...RequestEditorFn) (*ChangeCopiesResponse, error)
+
+	// MoveCopyWithBodyWithResponse Move a copy of a volume to another daemon's disk
+	//
+	// Starts a [task](#operation/getOperator) of the kind `move-copy`, also while tasks are paused. The old copy is removed when the new copy
+	// is complete. While the task runs, a repeated request returns it.
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/volumes/{volume}/copies/move (the `MoveCopy` operationId).
+	MoveCopyWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*MoveCopyResponse, error)
+
+	// MoveCopyWithResponse Move a copy of a volume to another daemon's disk
+	//
+	// Starts a [task](#operation/getOperator) of the kind `move-copy`, also while tasks are paused. The old copy is removed when the new copy
+	// is complete. While the task runs, a repeated request returns it.
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/volumes/{volume}/copies/move (the `MoveCopy` operationId).
+	MoveCopyWithResponse(ctx context.Context, volume VolumeRef, body MoveCopyJSONRequestBody, reqEditors ...RequestEditorFn) (*MoveCopyResponse, error)
+
+	// SetCopyPolicyWithBodyWithResponse Change how many copies a volume has, and whether they follow its gateway
+	//
+	// The volume's gateway, or an agent, adds or removes a copy in the background. The volume's origins and clones keep their numbers.
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PUT /v1/volumes/{volume}/copies/policy (the `SetCopyPolicy` operationId).
+	SetCopyPolicyWithBodyWithResponse(ctx context.Context, volume VolumeRef, params *SetCopyPolicyParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*SetCopyPolicyResponse, error)
+
+	// SetCopyPolicyWithResponse Change how many copies a volume has, and whether they follow its gateway
+	//
+	// The volume's gateway, or an agent, adds or removes a copy in the background. The volume's origins and clones keep their numbers.
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PUT /v1/volumes/{volume}/copies/policy (the `SetCopyPolicy` operationId).
+	SetCopyPolicyWithResponse(ctx context.Context, volume VolumeRef, params *SetCopyPolicyParams, body SetCopyPolicyJSONRequestBody, reqEditors ...RequestEditorFn) (*SetCopyPolicyResponse, error)
+
+	// VolumeFlattenedWithBodyWithResponse Report that a clone no longer shares objects, and release its origins
+	//
+	// The writer of the volume's log sends this request at the end of a flatten, after it has registered a checkpoint that names no
+	// object of another volume. The volume is then no longer a clone. The request changes nothing for a volume that is not a clone.
+	//
+	// If the volume is the last clone of a deleted origin, the answer names that origin in `empty_origin`. The writer removes the origin's
+	// objects from the folder or the bucket, and repeats the request with `emptied_origin`, until the answer names no origin.
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/volumes/{volume}/flattened (the `VolumeFlattened` operationId).
+	VolumeFlattenedWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*VolumeFlattenedResponse, error)
+
+	// VolumeFlattenedWithResponse Report that a clone no longer shares objects, and release its origins
+	//
+	// The writer of the volume's log sends this request at the end of a flatten, after it has registered a checkpoint that names no
+	// object of another volume. The volume is then no longer a clone. The request changes nothing for a volume that is not a clone.
+	//
+	// If the volume is the last clone of a deleted origin, the answer names that origin in `empty_origin`. The writer removes the origin's
+	// objects from the folder or the bucket, and repeats the request with `emptied_origin`, until the answer names no origin.
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/volumes/{volume}/flattened (the `VolumeFlattened` operationId).
+	VolumeFlattenedWithResponse(ctx context.Context, volume VolumeRef, body VolumeFlattenedJSONRequestBody, reqEditors ...RequestEditorFn) (*VolumeFlattenedResponse, error)
+
+	// ReserveGrowthWithBodyWithResponse Reserve a larger size in the quotas of a volume's owner and groups
+	//
+	// A process that has the volume open asks before it grows the disk, as an import does. The size counts until the
+	// process closes the volume. Jobs and `resizeVolume` need no such request.
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PUT /v1/volumes/{volume}/growth (the `ReserveGrowth` operationId).
+	ReserveGrowthWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*ReserveGrowthResponse, error)
+
+	// ReserveGrowthWithResponse Reserve a larger size in the quotas of a volume's owner and groups
+	//
+	// A process that has the volume open asks before it grows the disk, as an import does. The size counts until the
+	// process closes the volume. Jobs and `resizeVolume` need no such request.
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PUT /v1/volumes/{volume}/growth (the `ReserveGrowth` operationId).
+	ReserveGrowthWithResponse(ctx context.Context, volume VolumeRef, body ReserveGrowthJSONRequestBody, reqEditors ...RequestEditorFn) (*ReserveGrowthResponse, error)
 
 	// GetVolumeHostsWithResponse Get a volume's list of hosts, or wait until it changes
 	//
@@ -6705,6 +12327,87 @@ type ClientWithResponsesInterface interface {
 	// Corresponds with PUT /v1/volumes/{volume}/hosts/{entry_id} (the `AnnounceGateway` operationId).
 	AnnounceGatewayWithResponse(ctx context.Context, volume VolumeRef, entryID UUID, body AnnounceGatewayJSONRequestBody, reqEditors ...RequestEditorFn) (*AnnounceGatewayResponse, error)
 
+	// RecordVolumeKeysWithBodyWithResponse Record the wrapped keys of a volume's registered checkpoint
+	//
+	// The volume needs no other master key afterwards. A request with `plaintext` records only that.
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PUT /v1/volumes/{volume}/keys (the `RecordVolumeKeys` operationId).
+	RecordVolumeKeysWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*RecordVolumeKeysResponse, error)
+
+	// RecordVolumeKeysWithResponse Record the wrapped keys of a volume's registered checkpoint
+	//
+	// The volume needs no other master key afterwards. A request with `plaintext` records only that.
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PUT /v1/volumes/{volume}/keys (the `RecordVolumeKeys` operationId).
+	RecordVolumeKeysWithResponse(ctx context.Context, volume VolumeRef, body RecordVolumeKeysJSONRequestBody, reqEditors ...RequestEditorFn) (*RecordVolumeKeysResponse, error)
+
+	// RewrapVolumeKeysWithBodyWithResponse Wrap a volume's data keys with another master key
+	//
+	// A step of the job `rewrap`. The volume needs both master keys until `recordVolumeKeys`.
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/volumes/{volume}/keys/rewrap (the `RewrapVolumeKeys` operationId).
+	RewrapVolumeKeysWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*RewrapVolumeKeysResponse, error)
+
+	// RewrapVolumeKeysWithResponse Wrap a volume's data keys with another master key
+	//
+	// A step of the job `rewrap`. The volume needs both master keys until `recordVolumeKeys`.
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/volumes/{volume}/keys/rewrap (the `RewrapVolumeKeys` operationId).
+	RewrapVolumeKeysWithResponse(ctx context.Context, volume VolumeRef, body RewrapVolumeKeysJSONRequestBody, reqEditors ...RequestEditorFn) (*RewrapVolumeKeysResponse, error)
+
+	// UnwrapVolumeKeysWithBodyWithResponse Get the data keys of an encrypted volume
+	//
+	// Only for the volume's owners, and only over TLS or loopback.
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/volumes/{volume}/keys/unwrap (the `UnwrapVolumeKeys` operationId).
+	UnwrapVolumeKeysWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*UnwrapVolumeKeysResponse, error)
+
+	// UnwrapVolumeKeysWithResponse Get the data keys of an encrypted volume
+	//
+	// Only for the volume's owners, and only over TLS or loopback.
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/volumes/{volume}/keys/unwrap (the `UnwrapVolumeKeys` operationId).
+	UnwrapVolumeKeysWithResponse(ctx context.Context, volume VolumeRef, body UnwrapVolumeKeysJSONRequestBody, reqEditors ...RequestEditorFn) (*UnwrapVolumeKeysResponse, error)
+
+	// GetVolumeLimitsWithResponse Get a volume's limits on IOPS and bandwidth
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with GET /v1/volumes/{volume}/limits (the `GetVolumeLimits` operationId).
+	GetVolumeLimitsWithResponse(ctx context.Context, volume VolumeRef, reqEditors ...RequestEditorFn) (*GetVolumeLimitsResponse, error)
+
+	// SetVolumeLimitsWithBodyWithResponse Replace a volume's limits on IOPS and bandwidth
+	//
+	// A gateway that serves the volume applies the limits at once. An absent member removes that limit, so `{}`
+	// removes all. Gateways before 0.10.0 ignore limits. A clone inherits only locked limits.
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PUT /v1/volumes/{volume}/limits (the `SetVolumeLimits` operationId).
+	SetVolumeLimitsWithBodyWithResponse(ctx context.Context, volume VolumeRef, params *SetVolumeLimitsParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*SetVolumeLimitsResponse, error)
+
+	// SetVolumeLimitsWithResponse Replace a volume's limits on IOPS and bandwidth
+	//
+	// A gateway that serves the volume applies the limits at once. An absent member removes that limit, so `{}`
+	// removes all. Gateways before 0.10.0 ignore limits. A clone inherits only locked limits.
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PUT /v1/volumes/{volume}/limits (the `SetVolumeLimits` operationId).
+	SetVolumeLimitsWithResponse(ctx context.Context, volume VolumeRef, params *SetVolumeLimitsParams, body SetVolumeLimitsJSONRequestBody, reqEditors ...RequestEditorFn) (*SetVolumeLimitsResponse, error)
+
 	// ReplaceVolumeLogWithBodyWithResponse Give a volume a new, empty log
 	//
 	// Use this when all replicas of a volume's log are lost. Writes that only these replicas had are permanently lost, even if the replicas return:
@@ -6732,6 +12435,36 @@ type ClientWithResponsesInterface interface {
 	//
 	// Corresponds with POST /v1/volumes/{volume}/log (the `ReplaceVolumeLog` operationId).
 	ReplaceVolumeLogWithResponse(ctx context.Context, volume VolumeRef, params *ReplaceVolumeLogParams, body ReplaceVolumeLogJSONRequestBody, reqEditors ...RequestEditorFn) (*ReplaceVolumeLogResponse, error)
+
+	// UnmapVolumeWithResponse End a host's mapping
+	//
+	// The request succeeds when the gateway has confirmed the change. No command of the host takes effect after that.
+	// The volume stays published. It is no error if the volume is not mapped to the host.
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with DELETE /v1/volumes/{volume}/mappings/{host} (the `UnmapVolume` operationId).
+	UnmapVolumeWithResponse(ctx context.Context, volume VolumeRef, host string, reqEditors ...RequestEditorFn) (*UnmapVolumeResponse, error)
+
+	// MapVolumeWithBodyWithResponse Give a host a volume by NVMe/TCP
+	//
+	// The request publishes the volume, and makes the host its client. It succeeds when the gateway has confirmed that.
+	// A repetition returns the same mapping, with its key. [The volume's clients](#operation/getVolumeClients) list the mappings.
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PUT /v1/volumes/{volume}/mappings/{host} (the `MapVolume` operationId).
+	MapVolumeWithBodyWithResponse(ctx context.Context, volume VolumeRef, host string, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*MapVolumeResponse, error)
+
+	// MapVolumeWithResponse Give a host a volume by NVMe/TCP
+	//
+	// The request publishes the volume, and makes the host its client. It succeeds when the gateway has confirmed that.
+	// A repetition returns the same mapping, with its key. [The volume's clients](#operation/getVolumeClients) list the mappings.
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PUT /v1/volumes/{volume}/mappings/{host} (the `MapVolume` operationId).
+	MapVolumeWithResponse(ctx context.Context, volume VolumeRef, host string, body MapVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*MapVolumeResponse, error)
 
 	// MoveVolumeWithBodyWithResponse Move a volume to another store while it is used
 	//
@@ -6766,7 +12499,7 @@ type ClientWithResponsesInterface interface {
 	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 	//
 	// Corresponds with PUT /v1/volumes/{volume}/name (the `RenameVolume` operationId).
-	RenameVolumeWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*RenameVolumeResponse, error)
+	RenameVolumeWithBodyWithResponse(ctx context.Context, volume VolumeRef, params *RenameVolumeParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*RenameVolumeResponse, error)
 
 	// RenameVolumeWithResponse Give a volume another name
 	//
@@ -6775,7 +12508,119 @@ type ClientWithResponsesInterface interface {
 	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 	//
 	// Corresponds with PUT /v1/volumes/{volume}/name (the `RenameVolume` operationId).
-	RenameVolumeWithResponse(ctx context.Context, volume VolumeRef, body RenameVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*RenameVolumeResponse, error)
+	RenameVolumeWithResponse(ctx context.Context, volume VolumeRef, params *RenameVolumeParams, body RenameVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*RenameVolumeResponse, error)
+
+	// GetProtectionWithResponse Get a volume's policies, role and newest backups
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with GET /v1/volumes/{volume}/protection (the `GetProtection` operationId).
+	GetProtectionWithResponse(ctx context.Context, volume VolumeRef, reqEditors ...RequestEditorFn) (*GetProtectionResponse, error)
+
+	// SetProtectionWithBodyWithResponse Change a volume's policies
+	//
+	// A policy that is taken away leaves its snapshots and backups. A clone does not inherit policies.
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PATCH /v1/volumes/{volume}/protection (the `SetProtection` operationId).
+	SetProtectionWithBodyWithResponse(ctx context.Context, volume VolumeRef, params *SetProtectionParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*SetProtectionResponse, error)
+
+	// SetProtectionWithResponse Change a volume's policies
+	//
+	// A policy that is taken away leaves its snapshots and backups. A clone does not inherit policies.
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PATCH /v1/volumes/{volume}/protection (the `SetProtection` operationId).
+	SetProtectionWithResponse(ctx context.Context, volume VolumeRef, params *SetProtectionParams, body SetProtectionJSONRequestBody, reqEditors ...RequestEditorFn) (*SetProtectionResponse, error)
+
+	// ReportProtectionWithBodyWithResponse Report a volume's newest backup, or its role
+	//
+	// For the owners of jobs, and for commands that use a target themselves.
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/volumes/{volume}/protection/report (the `ReportProtection` operationId).
+	ReportProtectionWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*ReportProtectionResponse, error)
+
+	// ReportProtectionWithResponse Report a volume's newest backup, or its role
+	//
+	// For the owners of jobs, and for commands that use a target themselves.
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/volumes/{volume}/protection/report (the `ReportProtection` operationId).
+	ReportProtectionWithResponse(ctx context.Context, volume VolumeRef, body ReportProtectionJSONRequestBody, reqEditors ...RequestEditorFn) (*ReportProtectionResponse, error)
+
+	// UnpublishVolumeWithResponse Stop serving a volume over the network
+	//
+	// The gateway stores the writes that only the log has, and exits. It is no error if the volume is not published.
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with DELETE /v1/volumes/{volume}/publication (the `UnpublishVolume` operationId).
+	UnpublishVolumeWithResponse(ctx context.Context, volume VolumeRef, params *UnpublishVolumeParams, reqEditors ...RequestEditorFn) (*UnpublishVolumeResponse, error)
+
+	// PublishVolumeWithBodyWithResponse Serve a volume over the network
+	//
+	// An agent with `--nbd-listen` runs the gateway, and another agent takes over if that one is lost, drained or stopped.
+	// The server waits up to 5 seconds for the gateway. Repeat the request until `state` is `serving`.
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PUT /v1/volumes/{volume}/publication (the `PublishVolume` operationId).
+	PublishVolumeWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*PublishVolumeResponse, error)
+
+	// PublishVolumeWithResponse Serve a volume over the network
+	//
+	// An agent with `--nbd-listen` runs the gateway, and another agent takes over if that one is lost, drained or stopped.
+	// The server waits up to 5 seconds for the gateway. Repeat the request until `state` is `serving`.
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PUT /v1/volumes/{volume}/publication (the `PublishVolume` operationId).
+	PublishVolumeWithResponse(ctx context.Context, volume VolumeRef, body PublishVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*PublishVolumeResponse, error)
+
+	// ReportPublicationWithBodyWithResponse Report as the gateway of a published volume
+	//
+	// The gateway keeps such a request open. It sends the header `Graven-Publication: VOLUME_ID.ENTRY_ID` with its other requests,
+	// and then has the rights of the volume's owner as far as a gateway needs them.
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/volumes/{volume}/publication/report (the `ReportPublication` operationId).
+	ReportPublicationWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*ReportPublicationResponse, error)
+
+	// ReportPublicationWithResponse Report as the gateway of a published volume
+	//
+	// The gateway keeps such a request open. It sends the header `Graven-Publication: VOLUME_ID.ENTRY_ID` with its other requests,
+	// and then has the rights of the volume's owner as far as a gateway needs them.
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/volumes/{volume}/publication/report (the `ReportPublication` operationId).
+	ReportPublicationWithResponse(ctx context.Context, volume VolumeRef, body ReportPublicationJSONRequestBody, reqEditors ...RequestEditorFn) (*ReportPublicationResponse, error)
+
+	// ReconcileVolumeWithBodyWithResponse Report what a volume's store has, after a restore of etcd
+	//
+	// The server registers the clones that it does not know, so that nothing removes their objects. If the volume is `unreconciled`, the
+	// server also records the other `differences`.
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/volumes/{volume}/reconcile (the `ReconcileVolume` operationId).
+	ReconcileVolumeWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*ReconcileVolumeResponse, error)
+
+	// ReconcileVolumeWithResponse Report what a volume's store has, after a restore of etcd
+	//
+	// The server registers the clones that it does not know, so that nothing removes their objects. If the volume is `unreconciled`, the
+	// server also records the other `differences`.
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/volumes/{volume}/reconcile (the `ReconcileVolume` operationId).
+	ReconcileVolumeWithResponse(ctx context.Context, volume VolumeRef, body ReconcileVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*ReconcileVolumeResponse, error)
 
 	// ReportVolumeWithBodyWithResponse Report how full a volume is and what is wrong with its store
 	//
@@ -6805,7 +12650,7 @@ type ClientWithResponsesInterface interface {
 	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 	//
 	// Corresponds with POST /v1/volumes/{volume}/resize (the `ResizeVolume` operationId).
-	ResizeVolumeWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*ResizeVolumeResponse, error)
+	ResizeVolumeWithBodyWithResponse(ctx context.Context, volume VolumeRef, params *ResizeVolumeParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*ResizeVolumeResponse, error)
 
 	// ResizeVolumeWithResponse Grow or shrink a volume, or change its block size
 	//
@@ -6817,7 +12662,7 @@ type ClientWithResponsesInterface interface {
 	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 	//
 	// Corresponds with POST /v1/volumes/{volume}/resize (the `ResizeVolume` operationId).
-	ResizeVolumeWithResponse(ctx context.Context, volume VolumeRef, body ResizeVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*ResizeVolumeResponse, error)
+	ResizeVolumeWithResponse(ctx context.Context, volume VolumeRef, params *ResizeVolumeParams, body ResizeVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*ResizeVolumeResponse, error)
 
 	// RetireVolumeWithResponse Delete a volume whose clones stay
 	//
@@ -6829,6 +12674,24 @@ type ClientWithResponsesInterface interface {
 	//
 	// Corresponds with POST /v1/volumes/{volume}/retire (the `RetireVolume` operationId).
 	RetireVolumeWithResponse(ctx context.Context, volume VolumeRef, params *RetireVolumeParams, reqEditors ...RequestEditorFn) (*RetireVolumeResponse, error)
+
+	// RollbackVolumeWithBodyWithResponse Roll an idle volume back to a snapshot
+	//
+	// All writes since the snapshot are lost, and newer snapshots stay. This is an exclusive [job](#operation/createJob).
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/volumes/{volume}/rollback (the `RollbackVolume` operationId).
+	RollbackVolumeWithBodyWithResponse(ctx context.Context, volume VolumeRef, params *RollbackVolumeParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*RollbackVolumeResponse, error)
+
+	// RollbackVolumeWithResponse Roll an idle volume back to a snapshot
+	//
+	// All writes since the snapshot are lost, and newer snapshots stay. This is an exclusive [job](#operation/createJob).
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/volumes/{volume}/rollback (the `RollbackVolume` operationId).
+	RollbackVolumeWithResponse(ctx context.Context, volume VolumeRef, params *RollbackVolumeParams, body RollbackVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*RollbackVolumeResponse, error)
 
 	// NextSnapshotTaskWithBodyWithResponse Report a volume's snapshots, and wait for the next task
 	//
@@ -6888,7 +12751,23 @@ type ClientWithResponsesInterface interface {
 	// Returns a wrapper object for the known response body format(s).
 	//
 	// Corresponds with DELETE /v1/volumes/{volume}/snapshots/{snapshot} (the `DeleteSnapshot` operationId).
-	DeleteSnapshotWithResponse(ctx context.Context, volume VolumeRef, snapshot SnapshotRef, reqEditors ...RequestEditorFn) (*DeleteSnapshotResponse, error)
+	DeleteSnapshotWithResponse(ctx context.Context, volume VolumeRef, snapshot SnapshotRef, params *DeleteSnapshotParams, reqEditors ...RequestEditorFn) (*DeleteSnapshotResponse, error)
+
+	// GetSnapshotWithResponse Show a snapshot of a volume
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with GET /v1/volumes/{volume}/snapshots/{snapshot} (the `GetSnapshot` operationId).
+	GetSnapshotWithResponse(ctx context.Context, volume VolumeRef, snapshot SnapshotRef, reqEditors ...RequestEditorFn) (*GetSnapshotResponse, error)
+
+	// ListSnapshotChangesWithResponse List the extents of a snapshot that hold data, or that have changed since an older snapshot
+	//
+	// The extents are in ascending order, and consist of blocks of 4 KiB. A block that was written again with the same data may be listed.
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with GET /v1/volumes/{volume}/snapshots/{snapshot}/changes (the `ListSnapshotChanges` operationId).
+	ListSnapshotChangesWithResponse(ctx context.Context, volume VolumeRef, snapshot SnapshotRef, params *ListSnapshotChangesParams, reqEditors ...RequestEditorFn) (*ListSnapshotChangesResponse, error)
 
 	// MoveVolumeStoreWithBodyWithResponse Record where a volume's store is now
 	//
@@ -6916,13 +12795,6 @@ type ClientWithResponsesInterface interface {
 type GetHealthResponse struct {
 	Body         []byte
 	HTTPResponse *http.Response
-	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
-	ApplicationProblemJSONDefault *Other
-}
-
-// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
-func (r GetHealthResponse) GetApplicationProblemJSONDefault() *Other {
-	return r.ApplicationProblemJSONDefault
 }
 
 // GetBody returns the raw response body bytes
@@ -6954,30 +12826,9 @@ func (r GetHealthResponse) ContentType() string {
 	return ""
 }
 
-// GetReadyResponse503Headers the declared response headers of an HTTP 503 response for GetReady
-type GetReadyResponse503Headers struct {
-	RetryAfter int
-}
-
 type GetReadyResponse struct {
 	Body         []byte
 	HTTPResponse *http.Response
-	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
-	ApplicationProblemJSON503 *Unavailable
-	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
-	ApplicationProblemJSONDefault *Other
-	// Headers503 the parsed response headers for an HTTP 503 response
-	Headers503 *GetReadyResponse503Headers
-}
-
-// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
-func (r GetReadyResponse) GetApplicationProblemJSON503() *Unavailable {
-	return r.ApplicationProblemJSON503
-}
-
-// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
-func (r GetReadyResponse) GetApplicationProblemJSONDefault() *Other {
-	return r.ApplicationProblemJSONDefault
 }
 
 // GetBody returns the raw response body bytes
@@ -7019,10 +12870,6 @@ type ListDaemonsResponse struct {
 	HTTPResponse *http.Response
 	// JSON200 the response for an HTTP 200 `application/json` response
 	JSON200 *DaemonList
-	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
-	ApplicationProblemJSON400 *BadRequest
-	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
-	ApplicationProblemJSONDefault *Other
 	// Headers200 the parsed response headers for an HTTP 200 response
 	Headers200 *ListDaemonsResponse200Headers
 }
@@ -7030,16 +12877,6 @@ type ListDaemonsResponse struct {
 // GetJSON200 returns the response for an HTTP 200 `application/json` response
 func (r ListDaemonsResponse) GetJSON200() *DaemonList {
 	return r.JSON200
-}
-
-// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
-func (r ListDaemonsResponse) GetApplicationProblemJSON400() *BadRequest {
-	return r.ApplicationProblemJSON400
-}
-
-// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
-func (r ListDaemonsResponse) GetApplicationProblemJSONDefault() *Other {
-	return r.ApplicationProblemJSONDefault
 }
 
 // GetBody returns the raw response body bytes
@@ -7071,58 +12908,9 @@ func (r ListDaemonsResponse) ContentType() string {
 	return ""
 }
 
-// DeleteDaemonResponse503Headers the declared response headers of an HTTP 503 response for DeleteDaemon
-type DeleteDaemonResponse503Headers struct {
-	RetryAfter int
-}
-
 type DeleteDaemonResponse struct {
 	Body         []byte
 	HTTPResponse *http.Response
-	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
-	ApplicationProblemJSON400 *BadRequest
-	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
-	ApplicationProblemJSON404 *NotFound
-	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
-	ApplicationProblemJSON409 *Problem
-	// ApplicationProblemJSON412 the response for an HTTP 412 `application/problem+json` response
-	ApplicationProblemJSON412 *PreconditionFailed
-	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
-	ApplicationProblemJSON503 *Unavailable
-	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
-	ApplicationProblemJSONDefault *Other
-	// Headers503 the parsed response headers for an HTTP 503 response
-	Headers503 *DeleteDaemonResponse503Headers
-}
-
-// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
-func (r DeleteDaemonResponse) GetApplicationProblemJSON400() *BadRequest {
-	return r.ApplicationProblemJSON400
-}
-
-// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
-func (r DeleteDaemonResponse) GetApplicationProblemJSON404() *NotFound {
-	return r.ApplicationProblemJSON404
-}
-
-// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
-func (r DeleteDaemonResponse) GetApplicationProblemJSON409() *Problem {
-	return r.ApplicationProblemJSON409
-}
-
-// GetApplicationProblemJSON412 returns the response for an HTTP 412 `application/problem+json` response
-func (r DeleteDaemonResponse) GetApplicationProblemJSON412() *PreconditionFailed {
-	return r.ApplicationProblemJSON412
-}
-
-// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
-func (r DeleteDaemonResponse) GetApplicationProblemJSON503() *Unavailable {
-	return r.ApplicationProblemJSON503
-}
-
-// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
-func (r DeleteDaemonResponse) GetApplicationProblemJSONDefault() *Other {
-	return r.ApplicationProblemJSONDefault
 }
 
 // GetBody returns the raw response body bytes
@@ -7165,12 +12953,6 @@ type GetDaemonResponse struct {
 	HTTPResponse *http.Response
 	// JSON200 the response for an HTTP 200 `application/json` response
 	JSON200 *Daemon
-	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
-	ApplicationProblemJSON400 *BadRequest
-	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
-	ApplicationProblemJSON404 *NotFound
-	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
-	ApplicationProblemJSONDefault *Other
 	// Headers200 the parsed response headers for an HTTP 200 response
 	Headers200 *GetDaemonResponse200Headers
 }
@@ -7178,21 +12960,6 @@ type GetDaemonResponse struct {
 // GetJSON200 returns the response for an HTTP 200 `application/json` response
 func (r GetDaemonResponse) GetJSON200() *Daemon {
 	return r.JSON200
-}
-
-// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
-func (r GetDaemonResponse) GetApplicationProblemJSON400() *BadRequest {
-	return r.ApplicationProblemJSON400
-}
-
-// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
-func (r GetDaemonResponse) GetApplicationProblemJSON404() *NotFound {
-	return r.ApplicationProblemJSON404
-}
-
-// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
-func (r GetDaemonResponse) GetApplicationProblemJSONDefault() *Other {
-	return r.ApplicationProblemJSONDefault
 }
 
 // GetBody returns the raw response body bytes
@@ -7224,58 +12991,16 @@ func (r GetDaemonResponse) ContentType() string {
 	return ""
 }
 
-// RegisterDaemonResponse503Headers the declared response headers of an HTTP 503 response for RegisterDaemon
-type RegisterDaemonResponse503Headers struct {
-	RetryAfter int
-}
-
 type RegisterDaemonResponse struct {
 	Body         []byte
 	HTTPResponse *http.Response
 	// JSON200 the response for an HTTP 200 `application/json` response
 	JSON200 *Registration
-	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
-	ApplicationProblemJSON400 *Problem
-	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
-	ApplicationProblemJSON409 *Problem
-	// ApplicationProblemJSON410 the response for an HTTP 410 `application/problem+json` response
-	ApplicationProblemJSON410 *Problem
-	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
-	ApplicationProblemJSON503 *Unavailable
-	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
-	ApplicationProblemJSONDefault *Other
-	// Headers503 the parsed response headers for an HTTP 503 response
-	Headers503 *RegisterDaemonResponse503Headers
 }
 
 // GetJSON200 returns the response for an HTTP 200 `application/json` response
 func (r RegisterDaemonResponse) GetJSON200() *Registration {
 	return r.JSON200
-}
-
-// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
-func (r RegisterDaemonResponse) GetApplicationProblemJSON400() *Problem {
-	return r.ApplicationProblemJSON400
-}
-
-// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
-func (r RegisterDaemonResponse) GetApplicationProblemJSON409() *Problem {
-	return r.ApplicationProblemJSON409
-}
-
-// GetApplicationProblemJSON410 returns the response for an HTTP 410 `application/problem+json` response
-func (r RegisterDaemonResponse) GetApplicationProblemJSON410() *Problem {
-	return r.ApplicationProblemJSON410
-}
-
-// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
-func (r RegisterDaemonResponse) GetApplicationProblemJSON503() *Unavailable {
-	return r.ApplicationProblemJSON503
-}
-
-// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
-func (r RegisterDaemonResponse) GetApplicationProblemJSONDefault() *Other {
-	return r.ApplicationProblemJSONDefault
 }
 
 // GetBody returns the raw response body bytes
@@ -7307,14 +13032,77 @@ func (r RegisterDaemonResponse) ContentType() string {
 	return ""
 }
 
+type ForgetDiskResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+}
+
+// GetBody returns the raw response body bytes
+func (r ForgetDiskResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r ForgetDiskResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r ForgetDiskResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r ForgetDiskResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type DrainDiskResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+}
+
+// GetBody returns the raw response body bytes
+func (r DrainDiskResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r DrainDiskResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r DrainDiskResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r DrainDiskResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
 // DrainDaemonResponse200Headers the declared response headers of an HTTP 200 response for DrainDaemon
 type DrainDaemonResponse200Headers struct {
 	ETag string
-}
-
-// DrainDaemonResponse503Headers the declared response headers of an HTTP 503 response for DrainDaemon
-type DrainDaemonResponse503Headers struct {
-	RetryAfter int
 }
 
 type DrainDaemonResponse struct {
@@ -7322,57 +13110,13 @@ type DrainDaemonResponse struct {
 	HTTPResponse *http.Response
 	// JSON200 the response for an HTTP 200 `application/json` response
 	JSON200 *Daemon
-	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
-	ApplicationProblemJSON400 *BadRequest
-	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
-	ApplicationProblemJSON404 *NotFound
-	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
-	ApplicationProblemJSON409 *Problem
-	// ApplicationProblemJSON412 the response for an HTTP 412 `application/problem+json` response
-	ApplicationProblemJSON412 *PreconditionFailed
-	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
-	ApplicationProblemJSON503 *Unavailable
-	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
-	ApplicationProblemJSONDefault *Other
 	// Headers200 the parsed response headers for an HTTP 200 response
 	Headers200 *DrainDaemonResponse200Headers
-	// Headers503 the parsed response headers for an HTTP 503 response
-	Headers503 *DrainDaemonResponse503Headers
 }
 
 // GetJSON200 returns the response for an HTTP 200 `application/json` response
 func (r DrainDaemonResponse) GetJSON200() *Daemon {
 	return r.JSON200
-}
-
-// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
-func (r DrainDaemonResponse) GetApplicationProblemJSON400() *BadRequest {
-	return r.ApplicationProblemJSON400
-}
-
-// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
-func (r DrainDaemonResponse) GetApplicationProblemJSON404() *NotFound {
-	return r.ApplicationProblemJSON404
-}
-
-// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
-func (r DrainDaemonResponse) GetApplicationProblemJSON409() *Problem {
-	return r.ApplicationProblemJSON409
-}
-
-// GetApplicationProblemJSON412 returns the response for an HTTP 412 `application/problem+json` response
-func (r DrainDaemonResponse) GetApplicationProblemJSON412() *PreconditionFailed {
-	return r.ApplicationProblemJSON412
-}
-
-// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
-func (r DrainDaemonResponse) GetApplicationProblemJSON503() *Unavailable {
-	return r.ApplicationProblemJSON503
-}
-
-// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
-func (r DrainDaemonResponse) GetApplicationProblemJSONDefault() *Other {
-	return r.ApplicationProblemJSONDefault
 }
 
 // GetBody returns the raw response body bytes
@@ -7404,65 +13148,16 @@ func (r DrainDaemonResponse) ContentType() string {
 	return ""
 }
 
-// HeartbeatDaemonResponse503Headers the declared response headers of an HTTP 503 response for HeartbeatDaemon
-type HeartbeatDaemonResponse503Headers struct {
-	RetryAfter int
-}
-
 type HeartbeatDaemonResponse struct {
 	Body         []byte
 	HTTPResponse *http.Response
 	// JSON200 the response for an HTTP 200 `application/json` response
 	JSON200 *HeartbeatAnswer
-	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
-	ApplicationProblemJSON400 *BadRequest
-	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
-	ApplicationProblemJSON404 *Problem
-	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
-	ApplicationProblemJSON409 *Problem
-	// ApplicationProblemJSON410 the response for an HTTP 410 `application/problem+json` response
-	ApplicationProblemJSON410 *Problem
-	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
-	ApplicationProblemJSON503 *Unavailable
-	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
-	ApplicationProblemJSONDefault *Other
-	// Headers503 the parsed response headers for an HTTP 503 response
-	Headers503 *HeartbeatDaemonResponse503Headers
 }
 
 // GetJSON200 returns the response for an HTTP 200 `application/json` response
 func (r HeartbeatDaemonResponse) GetJSON200() *HeartbeatAnswer {
 	return r.JSON200
-}
-
-// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
-func (r HeartbeatDaemonResponse) GetApplicationProblemJSON400() *BadRequest {
-	return r.ApplicationProblemJSON400
-}
-
-// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
-func (r HeartbeatDaemonResponse) GetApplicationProblemJSON404() *Problem {
-	return r.ApplicationProblemJSON404
-}
-
-// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
-func (r HeartbeatDaemonResponse) GetApplicationProblemJSON409() *Problem {
-	return r.ApplicationProblemJSON409
-}
-
-// GetApplicationProblemJSON410 returns the response for an HTTP 410 `application/problem+json` response
-func (r HeartbeatDaemonResponse) GetApplicationProblemJSON410() *Problem {
-	return r.ApplicationProblemJSON410
-}
-
-// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
-func (r HeartbeatDaemonResponse) GetApplicationProblemJSON503() *Unavailable {
-	return r.ApplicationProblemJSON503
-}
-
-// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
-func (r HeartbeatDaemonResponse) GetApplicationProblemJSONDefault() *Other {
-	return r.ApplicationProblemJSONDefault
 }
 
 // GetBody returns the raw response body bytes
@@ -7494,9 +13189,127 @@ func (r HeartbeatDaemonResponse) ContentType() string {
 	return ""
 }
 
-// ReportStoreResponse503Headers the declared response headers of an HTTP 503 response for ReportStore
-type ReportStoreResponse503Headers struct {
-	RetryAfter int
+type EndMaintenanceResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *Daemon
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r EndMaintenanceResponse) GetJSON200() *Daemon {
+	return r.JSON200
+}
+
+// GetBody returns the raw response body bytes
+func (r EndMaintenanceResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r EndMaintenanceResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r EndMaintenanceResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r EndMaintenanceResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type BeginMaintenanceResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *Daemon
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r BeginMaintenanceResponse) GetJSON200() *Daemon {
+	return r.JSON200
+}
+
+// GetBody returns the raw response body bytes
+func (r BeginMaintenanceResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r BeginMaintenanceResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r BeginMaintenanceResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r BeginMaintenanceResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type AnnounceProxyResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *ProxyRoutes
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r AnnounceProxyResponse) GetJSON200() *ProxyRoutes {
+	return r.JSON200
+}
+
+// GetBody returns the raw response body bytes
+func (r AnnounceProxyResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r AnnounceProxyResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r AnnounceProxyResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r AnnounceProxyResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
 }
 
 type ReportStoreResponse struct {
@@ -7504,55 +13317,11 @@ type ReportStoreResponse struct {
 	HTTPResponse *http.Response
 	// JSON200 the response for an HTTP 200 `application/json` response
 	JSON200 *StoreTasks
-	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
-	ApplicationProblemJSON400 *BadRequest
-	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
-	ApplicationProblemJSON404 *Problem
-	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
-	ApplicationProblemJSON409 *Problem
-	// ApplicationProblemJSON410 the response for an HTTP 410 `application/problem+json` response
-	ApplicationProblemJSON410 *Problem
-	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
-	ApplicationProblemJSON503 *Unavailable
-	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
-	ApplicationProblemJSONDefault *Other
-	// Headers503 the parsed response headers for an HTTP 503 response
-	Headers503 *ReportStoreResponse503Headers
 }
 
 // GetJSON200 returns the response for an HTTP 200 `application/json` response
 func (r ReportStoreResponse) GetJSON200() *StoreTasks {
 	return r.JSON200
-}
-
-// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
-func (r ReportStoreResponse) GetApplicationProblemJSON400() *BadRequest {
-	return r.ApplicationProblemJSON400
-}
-
-// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
-func (r ReportStoreResponse) GetApplicationProblemJSON404() *Problem {
-	return r.ApplicationProblemJSON404
-}
-
-// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
-func (r ReportStoreResponse) GetApplicationProblemJSON409() *Problem {
-	return r.ApplicationProblemJSON409
-}
-
-// GetApplicationProblemJSON410 returns the response for an HTTP 410 `application/problem+json` response
-func (r ReportStoreResponse) GetApplicationProblemJSON410() *Problem {
-	return r.ApplicationProblemJSON410
-}
-
-// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
-func (r ReportStoreResponse) GetApplicationProblemJSON503() *Unavailable {
-	return r.ApplicationProblemJSON503
-}
-
-// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
-func (r ReportStoreResponse) GetApplicationProblemJSONDefault() *Other {
-	return r.ApplicationProblemJSONDefault
 }
 
 // GetBody returns the raw response body bytes
@@ -7584,51 +13353,9 @@ func (r ReportStoreResponse) ContentType() string {
 	return ""
 }
 
-// RemoveStoredCopyResponse503Headers the declared response headers of an HTTP 503 response for RemoveStoredCopy
-type RemoveStoredCopyResponse503Headers struct {
-	RetryAfter int
-}
-
 type RemoveStoredCopyResponse struct {
 	Body         []byte
 	HTTPResponse *http.Response
-	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
-	ApplicationProblemJSON400 *BadRequest
-	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
-	ApplicationProblemJSON404 *NotFound
-	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
-	ApplicationProblemJSON409 *Problem
-	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
-	ApplicationProblemJSON503 *Unavailable
-	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
-	ApplicationProblemJSONDefault *Other
-	// Headers503 the parsed response headers for an HTTP 503 response
-	Headers503 *RemoveStoredCopyResponse503Headers
-}
-
-// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
-func (r RemoveStoredCopyResponse) GetApplicationProblemJSON400() *BadRequest {
-	return r.ApplicationProblemJSON400
-}
-
-// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
-func (r RemoveStoredCopyResponse) GetApplicationProblemJSON404() *NotFound {
-	return r.ApplicationProblemJSON404
-}
-
-// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
-func (r RemoveStoredCopyResponse) GetApplicationProblemJSON409() *Problem {
-	return r.ApplicationProblemJSON409
-}
-
-// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
-func (r RemoveStoredCopyResponse) GetApplicationProblemJSON503() *Unavailable {
-	return r.ApplicationProblemJSON503
-}
-
-// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
-func (r RemoveStoredCopyResponse) GetApplicationProblemJSONDefault() *Other {
-	return r.ApplicationProblemJSONDefault
 }
 
 // GetBody returns the raw response body bytes
@@ -7665,67 +13392,18 @@ type UndrainDaemonResponse200Headers struct {
 	ETag string
 }
 
-// UndrainDaemonResponse503Headers the declared response headers of an HTTP 503 response for UndrainDaemon
-type UndrainDaemonResponse503Headers struct {
-	RetryAfter int
-}
-
 type UndrainDaemonResponse struct {
 	Body         []byte
 	HTTPResponse *http.Response
 	// JSON200 the response for an HTTP 200 `application/json` response
 	JSON200 *Daemon
-	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
-	ApplicationProblemJSON400 *BadRequest
-	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
-	ApplicationProblemJSON404 *NotFound
-	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
-	ApplicationProblemJSON409 *Problem
-	// ApplicationProblemJSON412 the response for an HTTP 412 `application/problem+json` response
-	ApplicationProblemJSON412 *PreconditionFailed
-	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
-	ApplicationProblemJSON503 *Unavailable
-	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
-	ApplicationProblemJSONDefault *Other
 	// Headers200 the parsed response headers for an HTTP 200 response
 	Headers200 *UndrainDaemonResponse200Headers
-	// Headers503 the parsed response headers for an HTTP 503 response
-	Headers503 *UndrainDaemonResponse503Headers
 }
 
 // GetJSON200 returns the response for an HTTP 200 `application/json` response
 func (r UndrainDaemonResponse) GetJSON200() *Daemon {
 	return r.JSON200
-}
-
-// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
-func (r UndrainDaemonResponse) GetApplicationProblemJSON400() *BadRequest {
-	return r.ApplicationProblemJSON400
-}
-
-// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
-func (r UndrainDaemonResponse) GetApplicationProblemJSON404() *NotFound {
-	return r.ApplicationProblemJSON404
-}
-
-// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
-func (r UndrainDaemonResponse) GetApplicationProblemJSON409() *Problem {
-	return r.ApplicationProblemJSON409
-}
-
-// GetApplicationProblemJSON412 returns the response for an HTTP 412 `application/problem+json` response
-func (r UndrainDaemonResponse) GetApplicationProblemJSON412() *PreconditionFailed {
-	return r.ApplicationProblemJSON412
-}
-
-// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
-func (r UndrainDaemonResponse) GetApplicationProblemJSON503() *Unavailable {
-	return r.ApplicationProblemJSON503
-}
-
-// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
-func (r UndrainDaemonResponse) GetApplicationProblemJSONDefault() *Other {
-	return r.ApplicationProblemJSONDefault
 }
 
 // GetBody returns the raw response body bytes
@@ -7757,44 +13435,125 @@ func (r UndrainDaemonResponse) ContentType() string {
 	return ""
 }
 
-// GetEventsResponse503Headers the declared response headers of an HTTP 503 response for GetEvents
-type GetEventsResponse503Headers struct {
-	RetryAfter int
+type ListDestinationsResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *DestinationList
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r ListDestinationsResponse) GetJSON200() *DestinationList {
+	return r.JSON200
+}
+
+// GetBody returns the raw response body bytes
+func (r ListDestinationsResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r ListDestinationsResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r ListDestinationsResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r ListDestinationsResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type ForgetDestinationResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+}
+
+// GetBody returns the raw response body bytes
+func (r ForgetDestinationResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r ForgetDestinationResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r ForgetDestinationResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r ForgetDestinationResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type TestDestinationResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *DestinationTest
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r TestDestinationResponse) GetJSON200() *DestinationTest {
+	return r.JSON200
+}
+
+// GetBody returns the raw response body bytes
+func (r TestDestinationResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r TestDestinationResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r TestDestinationResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r TestDestinationResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
 }
 
 type GetEventsResponse struct {
 	Body         []byte
 	HTTPResponse *http.Response
-	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
-	ApplicationProblemJSON400 *BadRequest
-	// ApplicationProblemJSON410 the response for an HTTP 410 `application/problem+json` response
-	ApplicationProblemJSON410 *Problem
-	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
-	ApplicationProblemJSON503 *Unavailable
-	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
-	ApplicationProblemJSONDefault *Other
-	// Headers503 the parsed response headers for an HTTP 503 response
-	Headers503 *GetEventsResponse503Headers
-}
-
-// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
-func (r GetEventsResponse) GetApplicationProblemJSON400() *BadRequest {
-	return r.ApplicationProblemJSON400
-}
-
-// GetApplicationProblemJSON410 returns the response for an HTTP 410 `application/problem+json` response
-func (r GetEventsResponse) GetApplicationProblemJSON410() *Problem {
-	return r.ApplicationProblemJSON410
-}
-
-// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
-func (r GetEventsResponse) GetApplicationProblemJSON503() *Unavailable {
-	return r.ApplicationProblemJSON503
-}
-
-// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
-func (r GetEventsResponse) GetApplicationProblemJSONDefault() *Other {
-	return r.ApplicationProblemJSONDefault
 }
 
 // GetBody returns the raw response body bytes
@@ -7831,32 +13590,11 @@ type GetHistoryResponse struct {
 	HTTPResponse *http.Response
 	// JSON200 the response for an HTTP 200 `application/json` response
 	JSON200 *History
-	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
-	ApplicationProblemJSON400 *BadRequest
-	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
-	ApplicationProblemJSON404 *NotFound
-	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
-	ApplicationProblemJSONDefault *Other
 }
 
 // GetJSON200 returns the response for an HTTP 200 `application/json` response
 func (r GetHistoryResponse) GetJSON200() *History {
 	return r.JSON200
-}
-
-// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
-func (r GetHistoryResponse) GetApplicationProblemJSON400() *BadRequest {
-	return r.ApplicationProblemJSON400
-}
-
-// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
-func (r GetHistoryResponse) GetApplicationProblemJSON404() *NotFound {
-	return r.ApplicationProblemJSON404
-}
-
-// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
-func (r GetHistoryResponse) GetApplicationProblemJSONDefault() *Other {
-	return r.ApplicationProblemJSONDefault
 }
 
 // GetBody returns the raw response body bytes
@@ -7888,6 +13626,273 @@ func (r GetHistoryResponse) ContentType() string {
 	return ""
 }
 
+type ClaimJobResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *JobClaim
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r ClaimJobResponse) GetJSON200() *JobClaim {
+	return r.JSON200
+}
+
+// GetBody returns the raw response body bytes
+func (r ClaimJobResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r ClaimJobResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r ClaimJobResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r ClaimJobResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+// ListJobsResponse200Headers the declared response headers of an HTTP 200 response for ListJobs
+type ListJobsResponse200Headers struct {
+	GravenRevision int64
+}
+
+type ListJobsResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *JobList
+	// Headers200 the parsed response headers for an HTTP 200 response
+	Headers200 *ListJobsResponse200Headers
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r ListJobsResponse) GetJSON200() *JobList {
+	return r.JSON200
+}
+
+// GetBody returns the raw response body bytes
+func (r ListJobsResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r ListJobsResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r ListJobsResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r ListJobsResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+// CreateJobResponse202Headers the declared response headers of an HTTP 202 response for CreateJob
+type CreateJobResponse202Headers struct {
+	Location string
+}
+
+type CreateJobResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *Job
+	// JSON202 the response for an HTTP 202 `application/json` response
+	JSON202 *Job
+	// Headers202 the parsed response headers for an HTTP 202 response
+	Headers202 *CreateJobResponse202Headers
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r CreateJobResponse) GetJSON200() *Job {
+	return r.JSON200
+}
+
+// GetJSON202 returns the response for an HTTP 202 `application/json` response
+func (r CreateJobResponse) GetJSON202() *Job {
+	return r.JSON202
+}
+
+// GetBody returns the raw response body bytes
+func (r CreateJobResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r CreateJobResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r CreateJobResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r CreateJobResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type CancelJobResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *Job
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r CancelJobResponse) GetJSON200() *Job {
+	return r.JSON200
+}
+
+// GetBody returns the raw response body bytes
+func (r CancelJobResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r CancelJobResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r CancelJobResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r CancelJobResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type GetJobResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *Job
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r GetJobResponse) GetJSON200() *Job {
+	return r.JSON200
+}
+
+// GetBody returns the raw response body bytes
+func (r GetJobResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r GetJobResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r GetJobResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r GetJobResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type ReportJobResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *Job
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r ReportJobResponse) GetJSON200() *Job {
+	return r.JSON200
+}
+
+// GetBody returns the raw response body bytes
+func (r ReportJobResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r ReportJobResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r ReportJobResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r ReportJobResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
 // ListJournalResponse200Headers the declared response headers of an HTTP 200 response for ListJournal
 type ListJournalResponse200Headers struct {
 	GravenRevision int64
@@ -7898,10 +13903,6 @@ type ListJournalResponse struct {
 	HTTPResponse *http.Response
 	// JSON200 the response for an HTTP 200 `application/json` response
 	JSON200 *JournalList
-	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
-	ApplicationProblemJSON400 *BadRequest
-	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
-	ApplicationProblemJSONDefault *Other
 	// Headers200 the parsed response headers for an HTTP 200 response
 	Headers200 *ListJournalResponse200Headers
 }
@@ -7909,16 +13910,6 @@ type ListJournalResponse struct {
 // GetJSON200 returns the response for an HTTP 200 `application/json` response
 func (r ListJournalResponse) GetJSON200() *JournalList {
 	return r.JSON200
-}
-
-// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
-func (r ListJournalResponse) GetApplicationProblemJSON400() *BadRequest {
-	return r.ApplicationProblemJSON400
-}
-
-// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
-func (r ListJournalResponse) GetApplicationProblemJSONDefault() *Other {
-	return r.ApplicationProblemJSONDefault
 }
 
 // GetBody returns the raw response body bytes
@@ -7950,37 +13941,16 @@ func (r ListJournalResponse) ContentType() string {
 	return ""
 }
 
-// ListKeysResponse503Headers the declared response headers of an HTTP 503 response for ListKeys
-type ListKeysResponse503Headers struct {
-	RetryAfter int
-}
-
 type ListKeysResponse struct {
 	Body         []byte
 	HTTPResponse *http.Response
 	// JSON200 the response for an HTTP 200 `application/json` response
 	JSON200 *KeyRing
-	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
-	ApplicationProblemJSON503 *Unavailable
-	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
-	ApplicationProblemJSONDefault *Other
-	// Headers503 the parsed response headers for an HTTP 503 response
-	Headers503 *ListKeysResponse503Headers
 }
 
 // GetJSON200 returns the response for an HTTP 200 `application/json` response
 func (r ListKeysResponse) GetJSON200() *KeyRing {
 	return r.JSON200
-}
-
-// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
-func (r ListKeysResponse) GetApplicationProblemJSON503() *Unavailable {
-	return r.ApplicationProblemJSON503
-}
-
-// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
-func (r ListKeysResponse) GetApplicationProblemJSONDefault() *Other {
-	return r.ApplicationProblemJSONDefault
 }
 
 // GetBody returns the raw response body bytes
@@ -8012,44 +13982,16 @@ func (r ListKeysResponse) ContentType() string {
 	return ""
 }
 
-// RotateKeysResponse503Headers the declared response headers of an HTTP 503 response for RotateKeys
-type RotateKeysResponse503Headers struct {
-	RetryAfter int
-}
-
 type RotateKeysResponse struct {
 	Body         []byte
 	HTTPResponse *http.Response
 	// JSON200 the response for an HTTP 200 `application/json` response
 	JSON200 *KeyRing
-	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
-	ApplicationProblemJSON409 *Problem
-	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
-	ApplicationProblemJSON503 *Unavailable
-	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
-	ApplicationProblemJSONDefault *Other
-	// Headers503 the parsed response headers for an HTTP 503 response
-	Headers503 *RotateKeysResponse503Headers
 }
 
 // GetJSON200 returns the response for an HTTP 200 `application/json` response
 func (r RotateKeysResponse) GetJSON200() *KeyRing {
 	return r.JSON200
-}
-
-// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
-func (r RotateKeysResponse) GetApplicationProblemJSON409() *Problem {
-	return r.ApplicationProblemJSON409
-}
-
-// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
-func (r RotateKeysResponse) GetApplicationProblemJSON503() *Unavailable {
-	return r.ApplicationProblemJSON503
-}
-
-// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
-func (r RotateKeysResponse) GetApplicationProblemJSONDefault() *Other {
-	return r.ApplicationProblemJSONDefault
 }
 
 // GetBody returns the raw response body bytes
@@ -8081,58 +14023,16 @@ func (r RotateKeysResponse) ContentType() string {
 	return ""
 }
 
-// RetireKeyResponse503Headers the declared response headers of an HTTP 503 response for RetireKey
-type RetireKeyResponse503Headers struct {
-	RetryAfter int
-}
-
 type RetireKeyResponse struct {
 	Body         []byte
 	HTTPResponse *http.Response
 	// JSON200 the response for an HTTP 200 `application/json` response
 	JSON200 *KeyRing
-	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
-	ApplicationProblemJSON400 *BadRequest
-	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
-	ApplicationProblemJSON404 *NotFound
-	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
-	ApplicationProblemJSON409 *Problem
-	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
-	ApplicationProblemJSON503 *Unavailable
-	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
-	ApplicationProblemJSONDefault *Other
-	// Headers503 the parsed response headers for an HTTP 503 response
-	Headers503 *RetireKeyResponse503Headers
 }
 
 // GetJSON200 returns the response for an HTTP 200 `application/json` response
 func (r RetireKeyResponse) GetJSON200() *KeyRing {
 	return r.JSON200
-}
-
-// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
-func (r RetireKeyResponse) GetApplicationProblemJSON400() *BadRequest {
-	return r.ApplicationProblemJSON400
-}
-
-// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
-func (r RetireKeyResponse) GetApplicationProblemJSON404() *NotFound {
-	return r.ApplicationProblemJSON404
-}
-
-// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
-func (r RetireKeyResponse) GetApplicationProblemJSON409() *Problem {
-	return r.ApplicationProblemJSON409
-}
-
-// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
-func (r RetireKeyResponse) GetApplicationProblemJSON503() *Unavailable {
-	return r.ApplicationProblemJSON503
-}
-
-// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
-func (r RetireKeyResponse) GetApplicationProblemJSONDefault() *Other {
-	return r.ApplicationProblemJSONDefault
 }
 
 // GetBody returns the raw response body bytes
@@ -8174,10 +14074,6 @@ type ListLogsResponse struct {
 	HTTPResponse *http.Response
 	// JSON200 the response for an HTTP 200 `application/json` response
 	JSON200 *LogList
-	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
-	ApplicationProblemJSON400 *BadRequest
-	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
-	ApplicationProblemJSONDefault *Other
 	// Headers200 the parsed response headers for an HTTP 200 response
 	Headers200 *ListLogsResponse200Headers
 }
@@ -8185,16 +14081,6 @@ type ListLogsResponse struct {
 // GetJSON200 returns the response for an HTTP 200 `application/json` response
 func (r ListLogsResponse) GetJSON200() *LogList {
 	return r.JSON200
-}
-
-// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
-func (r ListLogsResponse) GetApplicationProblemJSON400() *BadRequest {
-	return r.ApplicationProblemJSON400
-}
-
-// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
-func (r ListLogsResponse) GetApplicationProblemJSONDefault() *Other {
-	return r.ApplicationProblemJSONDefault
 }
 
 // GetBody returns the raw response body bytes
@@ -8232,60 +14118,18 @@ type CreateLogResponse201Headers struct {
 	Location string
 }
 
-// CreateLogResponse503Headers the declared response headers of an HTTP 503 response for CreateLog
-type CreateLogResponse503Headers struct {
-	RetryAfter int
-}
-
 type CreateLogResponse struct {
 	Body         []byte
 	HTTPResponse *http.Response
 	// JSON201 the response for an HTTP 201 `application/json` response
 	JSON201 *Log
-	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
-	ApplicationProblemJSON400 *BadRequest
-	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
-	ApplicationProblemJSON409 *Problem
-	// ApplicationProblemJSON422 the response for an HTTP 422 `application/problem+json` response
-	ApplicationProblemJSON422 *IdempotencyMismatch
-	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
-	ApplicationProblemJSON503 *Unavailable
-	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
-	ApplicationProblemJSONDefault *Other
 	// Headers201 the parsed response headers for an HTTP 201 response
 	Headers201 *CreateLogResponse201Headers
-	// Headers503 the parsed response headers for an HTTP 503 response
-	Headers503 *CreateLogResponse503Headers
 }
 
 // GetJSON201 returns the response for an HTTP 201 `application/json` response
 func (r CreateLogResponse) GetJSON201() *Log {
 	return r.JSON201
-}
-
-// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
-func (r CreateLogResponse) GetApplicationProblemJSON400() *BadRequest {
-	return r.ApplicationProblemJSON400
-}
-
-// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
-func (r CreateLogResponse) GetApplicationProblemJSON409() *Problem {
-	return r.ApplicationProblemJSON409
-}
-
-// GetApplicationProblemJSON422 returns the response for an HTTP 422 `application/problem+json` response
-func (r CreateLogResponse) GetApplicationProblemJSON422() *IdempotencyMismatch {
-	return r.ApplicationProblemJSON422
-}
-
-// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
-func (r CreateLogResponse) GetApplicationProblemJSON503() *Unavailable {
-	return r.ApplicationProblemJSON503
-}
-
-// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
-func (r CreateLogResponse) GetApplicationProblemJSONDefault() *Other {
-	return r.ApplicationProblemJSONDefault
 }
 
 // GetBody returns the raw response body bytes
@@ -8317,58 +14161,9 @@ func (r CreateLogResponse) ContentType() string {
 	return ""
 }
 
-// DeleteLogResponse503Headers the declared response headers of an HTTP 503 response for DeleteLog
-type DeleteLogResponse503Headers struct {
-	RetryAfter int
-}
-
 type DeleteLogResponse struct {
 	Body         []byte
 	HTTPResponse *http.Response
-	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
-	ApplicationProblemJSON400 *BadRequest
-	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
-	ApplicationProblemJSON404 *NotFound
-	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
-	ApplicationProblemJSON409 *Problem
-	// ApplicationProblemJSON412 the response for an HTTP 412 `application/problem+json` response
-	ApplicationProblemJSON412 *PreconditionFailed
-	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
-	ApplicationProblemJSON503 *Unavailable
-	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
-	ApplicationProblemJSONDefault *Other
-	// Headers503 the parsed response headers for an HTTP 503 response
-	Headers503 *DeleteLogResponse503Headers
-}
-
-// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
-func (r DeleteLogResponse) GetApplicationProblemJSON400() *BadRequest {
-	return r.ApplicationProblemJSON400
-}
-
-// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
-func (r DeleteLogResponse) GetApplicationProblemJSON404() *NotFound {
-	return r.ApplicationProblemJSON404
-}
-
-// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
-func (r DeleteLogResponse) GetApplicationProblemJSON409() *Problem {
-	return r.ApplicationProblemJSON409
-}
-
-// GetApplicationProblemJSON412 returns the response for an HTTP 412 `application/problem+json` response
-func (r DeleteLogResponse) GetApplicationProblemJSON412() *PreconditionFailed {
-	return r.ApplicationProblemJSON412
-}
-
-// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
-func (r DeleteLogResponse) GetApplicationProblemJSON503() *Unavailable {
-	return r.ApplicationProblemJSON503
-}
-
-// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
-func (r DeleteLogResponse) GetApplicationProblemJSONDefault() *Other {
-	return r.ApplicationProblemJSONDefault
 }
 
 // GetBody returns the raw response body bytes
@@ -8411,12 +14206,6 @@ type GetLogResponse struct {
 	HTTPResponse *http.Response
 	// JSON200 the response for an HTTP 200 `application/json` response
 	JSON200 *Log
-	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
-	ApplicationProblemJSON400 *BadRequest
-	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
-	ApplicationProblemJSON404 *NotFound
-	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
-	ApplicationProblemJSONDefault *Other
 	// Headers200 the parsed response headers for an HTTP 200 response
 	Headers200 *GetLogResponse200Headers
 }
@@ -8424,21 +14213,6 @@ type GetLogResponse struct {
 // GetJSON200 returns the response for an HTTP 200 `application/json` response
 func (r GetLogResponse) GetJSON200() *Log {
 	return r.JSON200
-}
-
-// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
-func (r GetLogResponse) GetApplicationProblemJSON400() *BadRequest {
-	return r.ApplicationProblemJSON400
-}
-
-// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
-func (r GetLogResponse) GetApplicationProblemJSON404() *NotFound {
-	return r.ApplicationProblemJSON404
-}
-
-// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
-func (r GetLogResponse) GetApplicationProblemJSONDefault() *Other {
-	return r.ApplicationProblemJSONDefault
 }
 
 // GetBody returns the raw response body bytes
@@ -8470,51 +14244,9 @@ func (r GetLogResponse) ContentType() string {
 	return ""
 }
 
-// CloseLogResponse503Headers the declared response headers of an HTTP 503 response for CloseLog
-type CloseLogResponse503Headers struct {
-	RetryAfter int
-}
-
 type CloseLogResponse struct {
 	Body         []byte
 	HTTPResponse *http.Response
-	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
-	ApplicationProblemJSON400 *BadRequest
-	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
-	ApplicationProblemJSON404 *Problem
-	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
-	ApplicationProblemJSON409 *Problem
-	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
-	ApplicationProblemJSON503 *Unavailable
-	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
-	ApplicationProblemJSONDefault *Other
-	// Headers503 the parsed response headers for an HTTP 503 response
-	Headers503 *CloseLogResponse503Headers
-}
-
-// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
-func (r CloseLogResponse) GetApplicationProblemJSON400() *BadRequest {
-	return r.ApplicationProblemJSON400
-}
-
-// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
-func (r CloseLogResponse) GetApplicationProblemJSON404() *Problem {
-	return r.ApplicationProblemJSON404
-}
-
-// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
-func (r CloseLogResponse) GetApplicationProblemJSON409() *Problem {
-	return r.ApplicationProblemJSON409
-}
-
-// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
-func (r CloseLogResponse) GetApplicationProblemJSON503() *Unavailable {
-	return r.ApplicationProblemJSON503
-}
-
-// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
-func (r CloseLogResponse) GetApplicationProblemJSONDefault() *Other {
-	return r.ApplicationProblemJSONDefault
 }
 
 // GetBody returns the raw response body bytes
@@ -8546,58 +14278,9 @@ func (r CloseLogResponse) ContentType() string {
 	return ""
 }
 
-// RecordLogEventResponse503Headers the declared response headers of an HTTP 503 response for RecordLogEvent
-type RecordLogEventResponse503Headers struct {
-	RetryAfter int
-}
-
 type RecordLogEventResponse struct {
 	Body         []byte
 	HTTPResponse *http.Response
-	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
-	ApplicationProblemJSON400 *BadRequest
-	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
-	ApplicationProblemJSON404 *Problem
-	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
-	ApplicationProblemJSON409 *Problem
-	// ApplicationProblemJSON422 the response for an HTTP 422 `application/problem+json` response
-	ApplicationProblemJSON422 *IdempotencyMismatch
-	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
-	ApplicationProblemJSON503 *Unavailable
-	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
-	ApplicationProblemJSONDefault *Other
-	// Headers503 the parsed response headers for an HTTP 503 response
-	Headers503 *RecordLogEventResponse503Headers
-}
-
-// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
-func (r RecordLogEventResponse) GetApplicationProblemJSON400() *BadRequest {
-	return r.ApplicationProblemJSON400
-}
-
-// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
-func (r RecordLogEventResponse) GetApplicationProblemJSON404() *Problem {
-	return r.ApplicationProblemJSON404
-}
-
-// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
-func (r RecordLogEventResponse) GetApplicationProblemJSON409() *Problem {
-	return r.ApplicationProblemJSON409
-}
-
-// GetApplicationProblemJSON422 returns the response for an HTTP 422 `application/problem+json` response
-func (r RecordLogEventResponse) GetApplicationProblemJSON422() *IdempotencyMismatch {
-	return r.ApplicationProblemJSON422
-}
-
-// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
-func (r RecordLogEventResponse) GetApplicationProblemJSON503() *Unavailable {
-	return r.ApplicationProblemJSON503
-}
-
-// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
-func (r RecordLogEventResponse) GetApplicationProblemJSONDefault() *Other {
-	return r.ApplicationProblemJSONDefault
 }
 
 // GetBody returns the raw response body bytes
@@ -8629,51 +14312,16 @@ func (r RecordLogEventResponse) ContentType() string {
 	return ""
 }
 
-// GrantReadResponse503Headers the declared response headers of an HTTP 503 response for GrantRead
-type GrantReadResponse503Headers struct {
-	RetryAfter int
-}
-
 type GrantReadResponse struct {
 	Body         []byte
 	HTTPResponse *http.Response
 	// JSON200 the response for an HTTP 200 `application/json` response
 	JSON200 *ReadGrant
-	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
-	ApplicationProblemJSON400 *BadRequest
-	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
-	ApplicationProblemJSON404 *NotFound
-	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
-	ApplicationProblemJSON503 *Unavailable
-	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
-	ApplicationProblemJSONDefault *Other
-	// Headers503 the parsed response headers for an HTTP 503 response
-	Headers503 *GrantReadResponse503Headers
 }
 
 // GetJSON200 returns the response for an HTTP 200 `application/json` response
 func (r GrantReadResponse) GetJSON200() *ReadGrant {
 	return r.JSON200
-}
-
-// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
-func (r GrantReadResponse) GetApplicationProblemJSON400() *BadRequest {
-	return r.ApplicationProblemJSON400
-}
-
-// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
-func (r GrantReadResponse) GetApplicationProblemJSON404() *NotFound {
-	return r.ApplicationProblemJSON404
-}
-
-// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
-func (r GrantReadResponse) GetApplicationProblemJSON503() *Unavailable {
-	return r.ApplicationProblemJSON503
-}
-
-// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
-func (r GrantReadResponse) GetApplicationProblemJSONDefault() *Other {
-	return r.ApplicationProblemJSONDefault
 }
 
 // GetBody returns the raw response body bytes
@@ -8705,65 +14353,16 @@ func (r GrantReadResponse) ContentType() string {
 	return ""
 }
 
-// OpenLogResponse503Headers the declared response headers of an HTTP 503 response for OpenLog
-type OpenLogResponse503Headers struct {
-	RetryAfter int
-}
-
 type OpenLogResponse struct {
 	Body         []byte
 	HTTPResponse *http.Response
 	// JSON200 the response for an HTTP 200 `application/json` response
 	JSON200 *OpenedLog
-	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
-	ApplicationProblemJSON400 *Problem
-	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
-	ApplicationProblemJSON404 *NotFound
-	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
-	ApplicationProblemJSON409 *Problem
-	// ApplicationProblemJSON422 the response for an HTTP 422 `application/problem+json` response
-	ApplicationProblemJSON422 *IdempotencyMismatch
-	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
-	ApplicationProblemJSON503 *Unavailable
-	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
-	ApplicationProblemJSONDefault *Other
-	// Headers503 the parsed response headers for an HTTP 503 response
-	Headers503 *OpenLogResponse503Headers
 }
 
 // GetJSON200 returns the response for an HTTP 200 `application/json` response
 func (r OpenLogResponse) GetJSON200() *OpenedLog {
 	return r.JSON200
-}
-
-// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
-func (r OpenLogResponse) GetApplicationProblemJSON400() *Problem {
-	return r.ApplicationProblemJSON400
-}
-
-// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
-func (r OpenLogResponse) GetApplicationProblemJSON404() *NotFound {
-	return r.ApplicationProblemJSON404
-}
-
-// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
-func (r OpenLogResponse) GetApplicationProblemJSON409() *Problem {
-	return r.ApplicationProblemJSON409
-}
-
-// GetApplicationProblemJSON422 returns the response for an HTTP 422 `application/problem+json` response
-func (r OpenLogResponse) GetApplicationProblemJSON422() *IdempotencyMismatch {
-	return r.ApplicationProblemJSON422
-}
-
-// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
-func (r OpenLogResponse) GetApplicationProblemJSON503() *Unavailable {
-	return r.ApplicationProblemJSON503
-}
-
-// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
-func (r OpenLogResponse) GetApplicationProblemJSONDefault() *Other {
-	return r.ApplicationProblemJSONDefault
 }
 
 // GetBody returns the raw response body bytes
@@ -8795,58 +14394,9 @@ func (r OpenLogResponse) ContentType() string {
 	return ""
 }
 
-// SetLogOwnerResponse503Headers the declared response headers of an HTTP 503 response for SetLogOwner
-type SetLogOwnerResponse503Headers struct {
-	RetryAfter int
-}
-
 type SetLogOwnerResponse struct {
 	Body         []byte
 	HTTPResponse *http.Response
-	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
-	ApplicationProblemJSON400 *BadRequest
-	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
-	ApplicationProblemJSON404 *NotFound
-	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
-	ApplicationProblemJSON409 *Problem
-	// ApplicationProblemJSON412 the response for an HTTP 412 `application/problem+json` response
-	ApplicationProblemJSON412 *PreconditionFailed
-	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
-	ApplicationProblemJSON503 *Unavailable
-	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
-	ApplicationProblemJSONDefault *Other
-	// Headers503 the parsed response headers for an HTTP 503 response
-	Headers503 *SetLogOwnerResponse503Headers
-}
-
-// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
-func (r SetLogOwnerResponse) GetApplicationProblemJSON400() *BadRequest {
-	return r.ApplicationProblemJSON400
-}
-
-// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
-func (r SetLogOwnerResponse) GetApplicationProblemJSON404() *NotFound {
-	return r.ApplicationProblemJSON404
-}
-
-// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
-func (r SetLogOwnerResponse) GetApplicationProblemJSON409() *Problem {
-	return r.ApplicationProblemJSON409
-}
-
-// GetApplicationProblemJSON412 returns the response for an HTTP 412 `application/problem+json` response
-func (r SetLogOwnerResponse) GetApplicationProblemJSON412() *PreconditionFailed {
-	return r.ApplicationProblemJSON412
-}
-
-// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
-func (r SetLogOwnerResponse) GetApplicationProblemJSON503() *Unavailable {
-	return r.ApplicationProblemJSON503
-}
-
-// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
-func (r SetLogOwnerResponse) GetApplicationProblemJSONDefault() *Other {
-	return r.ApplicationProblemJSONDefault
 }
 
 // GetBody returns the raw response body bytes
@@ -8878,58 +14428,16 @@ func (r SetLogOwnerResponse) ContentType() string {
 	return ""
 }
 
-// RenewLogResponse503Headers the declared response headers of an HTTP 503 response for RenewLog
-type RenewLogResponse503Headers struct {
-	RetryAfter int
-}
-
 type RenewLogResponse struct {
 	Body         []byte
 	HTTPResponse *http.Response
 	// JSON200 the response for an HTTP 200 `application/json` response
 	JSON200 *RenewedLog
-	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
-	ApplicationProblemJSON400 *BadRequest
-	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
-	ApplicationProblemJSON404 *Problem
-	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
-	ApplicationProblemJSON409 *Problem
-	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
-	ApplicationProblemJSON503 *Unavailable
-	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
-	ApplicationProblemJSONDefault *Other
-	// Headers503 the parsed response headers for an HTTP 503 response
-	Headers503 *RenewLogResponse503Headers
 }
 
 // GetJSON200 returns the response for an HTTP 200 `application/json` response
 func (r RenewLogResponse) GetJSON200() *RenewedLog {
 	return r.JSON200
-}
-
-// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
-func (r RenewLogResponse) GetApplicationProblemJSON400() *BadRequest {
-	return r.ApplicationProblemJSON400
-}
-
-// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
-func (r RenewLogResponse) GetApplicationProblemJSON404() *Problem {
-	return r.ApplicationProblemJSON404
-}
-
-// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
-func (r RenewLogResponse) GetApplicationProblemJSON409() *Problem {
-	return r.ApplicationProblemJSON409
-}
-
-// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
-func (r RenewLogResponse) GetApplicationProblemJSON503() *Unavailable {
-	return r.ApplicationProblemJSON503
-}
-
-// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
-func (r RenewLogResponse) GetApplicationProblemJSONDefault() *Other {
-	return r.ApplicationProblemJSONDefault
 }
 
 // GetBody returns the raw response body bytes
@@ -8961,58 +14469,9 @@ func (r RenewLogResponse) ContentType() string {
 	return ""
 }
 
-// AbandonReplacementResponse503Headers the declared response headers of an HTTP 503 response for AbandonReplacement
-type AbandonReplacementResponse503Headers struct {
-	RetryAfter int
-}
-
 type AbandonReplacementResponse struct {
 	Body         []byte
 	HTTPResponse *http.Response
-	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
-	ApplicationProblemJSON400 *BadRequest
-	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
-	ApplicationProblemJSON404 *Problem
-	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
-	ApplicationProblemJSON409 *Problem
-	// ApplicationProblemJSON412 the response for an HTTP 412 `application/problem+json` response
-	ApplicationProblemJSON412 *PreconditionFailed
-	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
-	ApplicationProblemJSON503 *Unavailable
-	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
-	ApplicationProblemJSONDefault *Other
-	// Headers503 the parsed response headers for an HTTP 503 response
-	Headers503 *AbandonReplacementResponse503Headers
-}
-
-// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
-func (r AbandonReplacementResponse) GetApplicationProblemJSON400() *BadRequest {
-	return r.ApplicationProblemJSON400
-}
-
-// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
-func (r AbandonReplacementResponse) GetApplicationProblemJSON404() *Problem {
-	return r.ApplicationProblemJSON404
-}
-
-// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
-func (r AbandonReplacementResponse) GetApplicationProblemJSON409() *Problem {
-	return r.ApplicationProblemJSON409
-}
-
-// GetApplicationProblemJSON412 returns the response for an HTTP 412 `application/problem+json` response
-func (r AbandonReplacementResponse) GetApplicationProblemJSON412() *PreconditionFailed {
-	return r.ApplicationProblemJSON412
-}
-
-// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
-func (r AbandonReplacementResponse) GetApplicationProblemJSON503() *Unavailable {
-	return r.ApplicationProblemJSON503
-}
-
-// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
-func (r AbandonReplacementResponse) GetApplicationProblemJSONDefault() *Other {
-	return r.ApplicationProblemJSONDefault
 }
 
 // GetBody returns the raw response body bytes
@@ -9049,67 +14508,18 @@ type StartReplacementResponse200Headers struct {
 	ETag string
 }
 
-// StartReplacementResponse503Headers the declared response headers of an HTTP 503 response for StartReplacement
-type StartReplacementResponse503Headers struct {
-	RetryAfter int
-}
-
 type StartReplacementResponse struct {
 	Body         []byte
 	HTTPResponse *http.Response
 	// JSON200 the response for an HTTP 200 `application/json` response
 	JSON200 *Log
-	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
-	ApplicationProblemJSON400 *BadRequest
-	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
-	ApplicationProblemJSON404 *Problem
-	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
-	ApplicationProblemJSON409 *Problem
-	// ApplicationProblemJSON422 the response for an HTTP 422 `application/problem+json` response
-	ApplicationProblemJSON422 *IdempotencyMismatch
-	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
-	ApplicationProblemJSON503 *Unavailable
-	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
-	ApplicationProblemJSONDefault *Other
 	// Headers200 the parsed response headers for an HTTP 200 response
 	Headers200 *StartReplacementResponse200Headers
-	// Headers503 the parsed response headers for an HTTP 503 response
-	Headers503 *StartReplacementResponse503Headers
 }
 
 // GetJSON200 returns the response for an HTTP 200 `application/json` response
 func (r StartReplacementResponse) GetJSON200() *Log {
 	return r.JSON200
-}
-
-// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
-func (r StartReplacementResponse) GetApplicationProblemJSON400() *BadRequest {
-	return r.ApplicationProblemJSON400
-}
-
-// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
-func (r StartReplacementResponse) GetApplicationProblemJSON404() *Problem {
-	return r.ApplicationProblemJSON404
-}
-
-// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
-func (r StartReplacementResponse) GetApplicationProblemJSON409() *Problem {
-	return r.ApplicationProblemJSON409
-}
-
-// GetApplicationProblemJSON422 returns the response for an HTTP 422 `application/problem+json` response
-func (r StartReplacementResponse) GetApplicationProblemJSON422() *IdempotencyMismatch {
-	return r.ApplicationProblemJSON422
-}
-
-// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
-func (r StartReplacementResponse) GetApplicationProblemJSON503() *Unavailable {
-	return r.ApplicationProblemJSON503
-}
-
-// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
-func (r StartReplacementResponse) GetApplicationProblemJSONDefault() *Other {
-	return r.ApplicationProblemJSONDefault
 }
 
 // GetBody returns the raw response body bytes
@@ -9141,58 +14551,16 @@ func (r StartReplacementResponse) ContentType() string {
 	return ""
 }
 
-// ChangeReplicasResponse503Headers the declared response headers of an HTTP 503 response for ChangeReplicas
-type ChangeReplicasResponse503Headers struct {
-	RetryAfter int
-}
-
 type ChangeReplicasResponse struct {
 	Body         []byte
 	HTTPResponse *http.Response
 	// JSON200 the response for an HTTP 200 `application/json` response
 	JSON200 *ReplicaSet
-	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
-	ApplicationProblemJSON400 *BadRequest
-	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
-	ApplicationProblemJSON404 *NotFound
-	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
-	ApplicationProblemJSON409 *Problem
-	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
-	ApplicationProblemJSON503 *Unavailable
-	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
-	ApplicationProblemJSONDefault *Other
-	// Headers503 the parsed response headers for an HTTP 503 response
-	Headers503 *ChangeReplicasResponse503Headers
 }
 
 // GetJSON200 returns the response for an HTTP 200 `application/json` response
 func (r ChangeReplicasResponse) GetJSON200() *ReplicaSet {
 	return r.JSON200
-}
-
-// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
-func (r ChangeReplicasResponse) GetApplicationProblemJSON400() *BadRequest {
-	return r.ApplicationProblemJSON400
-}
-
-// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
-func (r ChangeReplicasResponse) GetApplicationProblemJSON404() *NotFound {
-	return r.ApplicationProblemJSON404
-}
-
-// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
-func (r ChangeReplicasResponse) GetApplicationProblemJSON409() *Problem {
-	return r.ApplicationProblemJSON409
-}
-
-// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
-func (r ChangeReplicasResponse) GetApplicationProblemJSON503() *Unavailable {
-	return r.ApplicationProblemJSON503
-}
-
-// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
-func (r ChangeReplicasResponse) GetApplicationProblemJSONDefault() *Other {
-	return r.ApplicationProblemJSONDefault
 }
 
 // GetBody returns the raw response body bytes
@@ -9224,6 +14592,47 @@ func (r ChangeReplicasResponse) ContentType() string {
 	return ""
 }
 
+type ListMasterKeysResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *MasterKeyList
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r ListMasterKeysResponse) GetJSON200() *MasterKeyList {
+	return r.JSON200
+}
+
+// GetBody returns the raw response body bytes
+func (r ListMasterKeysResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r ListMasterKeysResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r ListMasterKeysResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r ListMasterKeysResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
 // ListOperatorsResponse200Headers the declared response headers of an HTTP 200 response for ListOperators
 type ListOperatorsResponse200Headers struct {
 	GravenRevision int64
@@ -9234,10 +14643,6 @@ type ListOperatorsResponse struct {
 	HTTPResponse *http.Response
 	// JSON200 the response for an HTTP 200 `application/json` response
 	JSON200 *OperatorList
-	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
-	ApplicationProblemJSON400 *BadRequest
-	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
-	ApplicationProblemJSONDefault *Other
 	// Headers200 the parsed response headers for an HTTP 200 response
 	Headers200 *ListOperatorsResponse200Headers
 }
@@ -9245,16 +14650,6 @@ type ListOperatorsResponse struct {
 // GetJSON200 returns the response for an HTTP 200 `application/json` response
 func (r ListOperatorsResponse) GetJSON200() *OperatorList {
 	return r.JSON200
-}
-
-// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
-func (r ListOperatorsResponse) GetApplicationProblemJSON400() *BadRequest {
-	return r.ApplicationProblemJSON400
-}
-
-// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
-func (r ListOperatorsResponse) GetApplicationProblemJSONDefault() *Other {
-	return r.ApplicationProblemJSONDefault
 }
 
 // GetBody returns the raw response body bytes
@@ -9291,53 +14686,18 @@ type PauseOperatorsResponse200Headers struct {
 	ETag string
 }
 
-// PauseOperatorsResponse503Headers the declared response headers of an HTTP 503 response for PauseOperators
-type PauseOperatorsResponse503Headers struct {
-	RetryAfter int
-}
-
 type PauseOperatorsResponse struct {
 	Body         []byte
 	HTTPResponse *http.Response
 	// JSON200 the response for an HTTP 200 `application/json` response
 	JSON200 *OperatorSettings
-	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
-	ApplicationProblemJSON400 *BadRequest
-	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
-	ApplicationProblemJSON409 *Problem
-	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
-	ApplicationProblemJSON503 *Unavailable
-	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
-	ApplicationProblemJSONDefault *Other
 	// Headers200 the parsed response headers for an HTTP 200 response
 	Headers200 *PauseOperatorsResponse200Headers
-	// Headers503 the parsed response headers for an HTTP 503 response
-	Headers503 *PauseOperatorsResponse503Headers
 }
 
 // GetJSON200 returns the response for an HTTP 200 `application/json` response
 func (r PauseOperatorsResponse) GetJSON200() *OperatorSettings {
 	return r.JSON200
-}
-
-// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
-func (r PauseOperatorsResponse) GetApplicationProblemJSON400() *BadRequest {
-	return r.ApplicationProblemJSON400
-}
-
-// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
-func (r PauseOperatorsResponse) GetApplicationProblemJSON409() *Problem {
-	return r.ApplicationProblemJSON409
-}
-
-// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
-func (r PauseOperatorsResponse) GetApplicationProblemJSON503() *Unavailable {
-	return r.ApplicationProblemJSON503
-}
-
-// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
-func (r PauseOperatorsResponse) GetApplicationProblemJSONDefault() *Other {
-	return r.ApplicationProblemJSONDefault
 }
 
 // GetBody returns the raw response body bytes
@@ -9374,53 +14734,18 @@ type ResumeOperatorsResponse200Headers struct {
 	ETag string
 }
 
-// ResumeOperatorsResponse503Headers the declared response headers of an HTTP 503 response for ResumeOperators
-type ResumeOperatorsResponse503Headers struct {
-	RetryAfter int
-}
-
 type ResumeOperatorsResponse struct {
 	Body         []byte
 	HTTPResponse *http.Response
 	// JSON200 the response for an HTTP 200 `application/json` response
 	JSON200 *OperatorSettings
-	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
-	ApplicationProblemJSON400 *BadRequest
-	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
-	ApplicationProblemJSON409 *Problem
-	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
-	ApplicationProblemJSON503 *Unavailable
-	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
-	ApplicationProblemJSONDefault *Other
 	// Headers200 the parsed response headers for an HTTP 200 response
 	Headers200 *ResumeOperatorsResponse200Headers
-	// Headers503 the parsed response headers for an HTTP 503 response
-	Headers503 *ResumeOperatorsResponse503Headers
 }
 
 // GetJSON200 returns the response for an HTTP 200 `application/json` response
 func (r ResumeOperatorsResponse) GetJSON200() *OperatorSettings {
 	return r.JSON200
-}
-
-// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
-func (r ResumeOperatorsResponse) GetApplicationProblemJSON400() *BadRequest {
-	return r.ApplicationProblemJSON400
-}
-
-// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
-func (r ResumeOperatorsResponse) GetApplicationProblemJSON409() *Problem {
-	return r.ApplicationProblemJSON409
-}
-
-// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
-func (r ResumeOperatorsResponse) GetApplicationProblemJSON503() *Unavailable {
-	return r.ApplicationProblemJSON503
-}
-
-// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
-func (r ResumeOperatorsResponse) GetApplicationProblemJSONDefault() *Other {
-	return r.ApplicationProblemJSONDefault
 }
 
 // GetBody returns the raw response body bytes
@@ -9463,8 +14788,6 @@ type GetOperatorSettingsResponse struct {
 	HTTPResponse *http.Response
 	// JSON200 the response for an HTTP 200 `application/json` response
 	JSON200 *OperatorSettings
-	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
-	ApplicationProblemJSONDefault *Other
 	// Headers200 the parsed response headers for an HTTP 200 response
 	Headers200 *GetOperatorSettingsResponse200Headers
 }
@@ -9472,11 +14795,6 @@ type GetOperatorSettingsResponse struct {
 // GetJSON200 returns the response for an HTTP 200 `application/json` response
 func (r GetOperatorSettingsResponse) GetJSON200() *OperatorSettings {
 	return r.JSON200
-}
-
-// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
-func (r GetOperatorSettingsResponse) GetApplicationProblemJSONDefault() *Other {
-	return r.ApplicationProblemJSONDefault
 }
 
 // GetBody returns the raw response body bytes
@@ -9513,60 +14831,18 @@ type SetOperatorLimitsResponse200Headers struct {
 	ETag string
 }
 
-// SetOperatorLimitsResponse503Headers the declared response headers of an HTTP 503 response for SetOperatorLimits
-type SetOperatorLimitsResponse503Headers struct {
-	RetryAfter int
-}
-
 type SetOperatorLimitsResponse struct {
 	Body         []byte
 	HTTPResponse *http.Response
 	// JSON200 the response for an HTTP 200 `application/json` response
 	JSON200 *OperatorSettings
-	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
-	ApplicationProblemJSON400 *BadRequest
-	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
-	ApplicationProblemJSON409 *Problem
-	// ApplicationProblemJSON412 the response for an HTTP 412 `application/problem+json` response
-	ApplicationProblemJSON412 *PreconditionFailed
-	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
-	ApplicationProblemJSON503 *Unavailable
-	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
-	ApplicationProblemJSONDefault *Other
 	// Headers200 the parsed response headers for an HTTP 200 response
 	Headers200 *SetOperatorLimitsResponse200Headers
-	// Headers503 the parsed response headers for an HTTP 503 response
-	Headers503 *SetOperatorLimitsResponse503Headers
 }
 
 // GetJSON200 returns the response for an HTTP 200 `application/json` response
 func (r SetOperatorLimitsResponse) GetJSON200() *OperatorSettings {
 	return r.JSON200
-}
-
-// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
-func (r SetOperatorLimitsResponse) GetApplicationProblemJSON400() *BadRequest {
-	return r.ApplicationProblemJSON400
-}
-
-// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
-func (r SetOperatorLimitsResponse) GetApplicationProblemJSON409() *Problem {
-	return r.ApplicationProblemJSON409
-}
-
-// GetApplicationProblemJSON412 returns the response for an HTTP 412 `application/problem+json` response
-func (r SetOperatorLimitsResponse) GetApplicationProblemJSON412() *PreconditionFailed {
-	return r.ApplicationProblemJSON412
-}
-
-// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
-func (r SetOperatorLimitsResponse) GetApplicationProblemJSON503() *Unavailable {
-	return r.ApplicationProblemJSON503
-}
-
-// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
-func (r SetOperatorLimitsResponse) GetApplicationProblemJSONDefault() *Other {
-	return r.ApplicationProblemJSONDefault
 }
 
 // GetBody returns the raw response body bytes
@@ -9598,51 +14874,9 @@ func (r SetOperatorLimitsResponse) ContentType() string {
 	return ""
 }
 
-// CancelOperatorResponse503Headers the declared response headers of an HTTP 503 response for CancelOperator
-type CancelOperatorResponse503Headers struct {
-	RetryAfter int
-}
-
 type CancelOperatorResponse struct {
 	Body         []byte
 	HTTPResponse *http.Response
-	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
-	ApplicationProblemJSON400 *BadRequest
-	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
-	ApplicationProblemJSON404 *NotFound
-	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
-	ApplicationProblemJSON409 *Problem
-	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
-	ApplicationProblemJSON503 *Unavailable
-	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
-	ApplicationProblemJSONDefault *Other
-	// Headers503 the parsed response headers for an HTTP 503 response
-	Headers503 *CancelOperatorResponse503Headers
-}
-
-// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
-func (r CancelOperatorResponse) GetApplicationProblemJSON400() *BadRequest {
-	return r.ApplicationProblemJSON400
-}
-
-// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
-func (r CancelOperatorResponse) GetApplicationProblemJSON404() *NotFound {
-	return r.ApplicationProblemJSON404
-}
-
-// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
-func (r CancelOperatorResponse) GetApplicationProblemJSON409() *Problem {
-	return r.ApplicationProblemJSON409
-}
-
-// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
-func (r CancelOperatorResponse) GetApplicationProblemJSON503() *Unavailable {
-	return r.ApplicationProblemJSON503
-}
-
-// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
-func (r CancelOperatorResponse) GetApplicationProblemJSONDefault() *Other {
-	return r.ApplicationProblemJSONDefault
 }
 
 // GetBody returns the raw response body bytes
@@ -9684,12 +14918,6 @@ type GetOperatorResponse struct {
 	HTTPResponse *http.Response
 	// JSON200 the response for an HTTP 200 `application/json` response
 	JSON200 *OperatorStatus
-	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
-	ApplicationProblemJSON400 *BadRequest
-	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
-	ApplicationProblemJSON404 *NotFound
-	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
-	ApplicationProblemJSONDefault *Other
 	// Headers200 the parsed response headers for an HTTP 200 response
 	Headers200 *GetOperatorResponse200Headers
 }
@@ -9697,21 +14925,6 @@ type GetOperatorResponse struct {
 // GetJSON200 returns the response for an HTTP 200 `application/json` response
 func (r GetOperatorResponse) GetJSON200() *OperatorStatus {
 	return r.JSON200
-}
-
-// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
-func (r GetOperatorResponse) GetApplicationProblemJSON400() *BadRequest {
-	return r.ApplicationProblemJSON400
-}
-
-// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
-func (r GetOperatorResponse) GetApplicationProblemJSON404() *NotFound {
-	return r.ApplicationProblemJSON404
-}
-
-// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
-func (r GetOperatorResponse) GetApplicationProblemJSONDefault() *Other {
-	return r.ApplicationProblemJSONDefault
 }
 
 // GetBody returns the raw response body bytes
@@ -9748,32 +14961,11 @@ type GetPlacementResponse struct {
 	HTTPResponse *http.Response
 	// JSON200 the response for an HTTP 200 `application/json` response
 	JSON200 *Placement
-	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
-	ApplicationProblemJSON400 *BadRequest
-	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
-	ApplicationProblemJSON409 *Problem
-	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
-	ApplicationProblemJSONDefault *Other
 }
 
 // GetJSON200 returns the response for an HTTP 200 `application/json` response
 func (r GetPlacementResponse) GetJSON200() *Placement {
 	return r.JSON200
-}
-
-// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
-func (r GetPlacementResponse) GetApplicationProblemJSON400() *BadRequest {
-	return r.ApplicationProblemJSON400
-}
-
-// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
-func (r GetPlacementResponse) GetApplicationProblemJSON409() *Problem {
-	return r.ApplicationProblemJSON409
-}
-
-// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
-func (r GetPlacementResponse) GetApplicationProblemJSONDefault() *Other {
-	return r.ApplicationProblemJSONDefault
 }
 
 // GetBody returns the raw response body bytes
@@ -9805,6 +14997,477 @@ func (r GetPlacementResponse) ContentType() string {
 	return ""
 }
 
+type ListPoliciesResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *PolicyList
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r ListPoliciesResponse) GetJSON200() *PolicyList {
+	return r.JSON200
+}
+
+// GetBody returns the raw response body bytes
+func (r ListPoliciesResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r ListPoliciesResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r ListPoliciesResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r ListPoliciesResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type DeletePolicyResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+}
+
+// GetBody returns the raw response body bytes
+func (r DeletePolicyResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r DeletePolicyResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r DeletePolicyResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r DeletePolicyResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type GetPolicyResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *Policy
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r GetPolicyResponse) GetJSON200() *Policy {
+	return r.JSON200
+}
+
+// GetBody returns the raw response body bytes
+func (r GetPolicyResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r GetPolicyResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r GetPolicyResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r GetPolicyResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type SetPolicyResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *Policy
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r SetPolicyResponse) GetJSON200() *Policy {
+	return r.JSON200
+}
+
+// GetBody returns the raw response body bytes
+func (r SetPolicyResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r SetPolicyResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r SetPolicyResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r SetPolicyResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type ListQuotasResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *QuotaList
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r ListQuotasResponse) GetJSON200() *QuotaList {
+	return r.JSON200
+}
+
+// GetBody returns the raw response body bytes
+func (r ListQuotasResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r ListQuotasResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r ListQuotasResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r ListQuotasResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type DeleteQuotaResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+}
+
+// GetBody returns the raw response body bytes
+func (r DeleteQuotaResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r DeleteQuotaResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r DeleteQuotaResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r DeleteQuotaResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type GetQuotaResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *Quota
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r GetQuotaResponse) GetJSON200() *Quota {
+	return r.JSON200
+}
+
+// GetBody returns the raw response body bytes
+func (r GetQuotaResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r GetQuotaResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r GetQuotaResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r GetQuotaResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type SetQuotaResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *Quota
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r SetQuotaResponse) GetJSON200() *Quota {
+	return r.JSON200
+}
+
+// GetBody returns the raw response body bytes
+func (r SetQuotaResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r SetQuotaResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r SetQuotaResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r SetQuotaResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type PlanRecoveryResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *RecoveryPlan
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r PlanRecoveryResponse) GetJSON200() *RecoveryPlan {
+	return r.JSON200
+}
+
+// GetBody returns the raw response body bytes
+func (r PlanRecoveryResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r PlanRecoveryResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r PlanRecoveryResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r PlanRecoveryResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type EndSilenceResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+}
+
+// GetBody returns the raw response body bytes
+func (r EndSilenceResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r EndSilenceResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r EndSilenceResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r EndSilenceResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type BeginSilenceResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *Silence
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r BeginSilenceResponse) GetJSON200() *Silence {
+	return r.JSON200
+}
+
+// GetBody returns the raw response body bytes
+func (r BeginSilenceResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r BeginSilenceResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r BeginSilenceResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r BeginSilenceResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type GetSpaceResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *Space
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r GetSpaceResponse) GetJSON200() *Space {
+	return r.JSON200
+}
+
+// GetBody returns the raw response body bytes
+func (r GetSpaceResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r GetSpaceResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r GetSpaceResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r GetSpaceResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
 // GetStatusResponse200Headers the declared response headers of an HTTP 200 response for GetStatus
 type GetStatusResponse200Headers struct {
 	GravenRevision int64
@@ -9815,8 +15478,6 @@ type GetStatusResponse struct {
 	HTTPResponse *http.Response
 	// JSON200 the response for an HTTP 200 `application/json` response
 	JSON200 *Status
-	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
-	ApplicationProblemJSONDefault *Other
 	// Headers200 the parsed response headers for an HTTP 200 response
 	Headers200 *GetStatusResponse200Headers
 }
@@ -9824,11 +15485,6 @@ type GetStatusResponse struct {
 // GetJSON200 returns the response for an HTTP 200 `application/json` response
 func (r GetStatusResponse) GetJSON200() *Status {
 	return r.JSON200
-}
-
-// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
-func (r GetStatusResponse) GetApplicationProblemJSONDefault() *Other {
-	return r.ApplicationProblemJSONDefault
 }
 
 // GetBody returns the raw response body bytes
@@ -9860,6 +15516,129 @@ func (r GetStatusResponse) ContentType() string {
 	return ""
 }
 
+type ListTargetsResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *TargetList
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r ListTargetsResponse) GetJSON200() *TargetList {
+	return r.JSON200
+}
+
+// GetBody returns the raw response body bytes
+func (r ListTargetsResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r ListTargetsResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r ListTargetsResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r ListTargetsResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type ListBackupsResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *BackupList
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r ListBackupsResponse) GetJSON200() *BackupList {
+	return r.JSON200
+}
+
+// GetBody returns the raw response body bytes
+func (r ListBackupsResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r ListBackupsResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r ListBackupsResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r ListBackupsResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type ClaimTransferResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *TransferClaim
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r ClaimTransferResponse) GetJSON200() *TransferClaim {
+	return r.JSON200
+}
+
+// GetBody returns the raw response body bytes
+func (r ClaimTransferResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r ClaimTransferResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r ClaimTransferResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r ClaimTransferResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
 // ListVolumesResponse200Headers the declared response headers of an HTTP 200 response for ListVolumes
 type ListVolumesResponse200Headers struct {
 	GravenRevision int64
@@ -9870,10 +15649,6 @@ type ListVolumesResponse struct {
 	HTTPResponse *http.Response
 	// JSON200 the response for an HTTP 200 `application/json` response
 	JSON200 *VolumeList
-	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
-	ApplicationProblemJSON400 *BadRequest
-	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
-	ApplicationProblemJSONDefault *Other
 	// Headers200 the parsed response headers for an HTTP 200 response
 	Headers200 *ListVolumesResponse200Headers
 }
@@ -9881,16 +15656,6 @@ type ListVolumesResponse struct {
 // GetJSON200 returns the response for an HTTP 200 `application/json` response
 func (r ListVolumesResponse) GetJSON200() *VolumeList {
 	return r.JSON200
-}
-
-// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
-func (r ListVolumesResponse) GetApplicationProblemJSON400() *BadRequest {
-	return r.ApplicationProblemJSON400
-}
-
-// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
-func (r ListVolumesResponse) GetApplicationProblemJSONDefault() *Other {
-	return r.ApplicationProblemJSONDefault
 }
 
 // GetBody returns the raw response body bytes
@@ -9933,11 +15698,6 @@ type CreateVolumeResponse202Headers struct {
 	Location string
 }
 
-// CreateVolumeResponse503Headers the declared response headers of an HTTP 503 response for CreateVolume
-type CreateVolumeResponse503Headers struct {
-	RetryAfter int
-}
-
 type CreateVolumeResponse struct {
 	Body         []byte
 	HTTPResponse *http.Response
@@ -9945,28 +15705,10 @@ type CreateVolumeResponse struct {
 	JSON201 *Volume
 	// JSON202 the response for an HTTP 202 `application/json` response
 	JSON202 *Unfinished
-	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
-	ApplicationProblemJSON400 *BadRequest
-	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
-	ApplicationProblemJSON404 *NotFound
-	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
-	ApplicationProblemJSON409 *Problem
-	// ApplicationProblemJSON412 the response for an HTTP 412 `application/problem+json` response
-	ApplicationProblemJSON412 *PreconditionFailed
-	// ApplicationProblemJSON422 the response for an HTTP 422 `application/problem+json` response
-	ApplicationProblemJSON422 *IdempotencyMismatch
-	// ApplicationProblemJSON429 the response for an HTTP 429 `application/problem+json` response
-	ApplicationProblemJSON429 *TooManyJobs
-	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
-	ApplicationProblemJSON503 *Unavailable
-	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
-	ApplicationProblemJSONDefault *Other
 	// Headers201 the parsed response headers for an HTTP 201 response
 	Headers201 *CreateVolumeResponse201Headers
 	// Headers202 the parsed response headers for an HTTP 202 response
 	Headers202 *CreateVolumeResponse202Headers
-	// Headers503 the parsed response headers for an HTTP 503 response
-	Headers503 *CreateVolumeResponse503Headers
 }
 
 // GetJSON201 returns the response for an HTTP 201 `application/json` response
@@ -9977,46 +15719,6 @@ func (r CreateVolumeResponse) GetJSON201() *Volume {
 // GetJSON202 returns the response for an HTTP 202 `application/json` response
 func (r CreateVolumeResponse) GetJSON202() *Unfinished {
 	return r.JSON202
-}
-
-// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
-func (r CreateVolumeResponse) GetApplicationProblemJSON400() *BadRequest {
-	return r.ApplicationProblemJSON400
-}
-
-// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
-func (r CreateVolumeResponse) GetApplicationProblemJSON404() *NotFound {
-	return r.ApplicationProblemJSON404
-}
-
-// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
-func (r CreateVolumeResponse) GetApplicationProblemJSON409() *Problem {
-	return r.ApplicationProblemJSON409
-}
-
-// GetApplicationProblemJSON412 returns the response for an HTTP 412 `application/problem+json` response
-func (r CreateVolumeResponse) GetApplicationProblemJSON412() *PreconditionFailed {
-	return r.ApplicationProblemJSON412
-}
-
-// GetApplicationProblemJSON422 returns the response for an HTTP 422 `application/problem+json` response
-func (r CreateVolumeResponse) GetApplicationProblemJSON422() *IdempotencyMismatch {
-	return r.ApplicationProblemJSON422
-}
-
-// GetApplicationProblemJSON429 returns the response for an HTTP 429 `application/problem+json` response
-func (r CreateVolumeResponse) GetApplicationProblemJSON429() *TooManyJobs {
-	return r.ApplicationProblemJSON429
-}
-
-// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
-func (r CreateVolumeResponse) GetApplicationProblemJSON503() *Unavailable {
-	return r.ApplicationProblemJSON503
-}
-
-// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
-func (r CreateVolumeResponse) GetApplicationProblemJSONDefault() *Other {
-	return r.ApplicationProblemJSONDefault
 }
 
 // GetBody returns the raw response body bytes
@@ -10053,81 +15755,18 @@ type DeleteVolumeResponse202Headers struct {
 	Location string
 }
 
-// DeleteVolumeResponse503Headers the declared response headers of an HTTP 503 response for DeleteVolume
-type DeleteVolumeResponse503Headers struct {
-	RetryAfter int
-}
-
 type DeleteVolumeResponse struct {
 	Body         []byte
 	HTTPResponse *http.Response
 	// JSON202 the response for an HTTP 202 `application/json` response
 	JSON202 *Unfinished
-	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
-	ApplicationProblemJSON400 *BadRequest
-	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
-	ApplicationProblemJSON404 *NotFound
-	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
-	ApplicationProblemJSON409 *Problem
-	// ApplicationProblemJSON412 the response for an HTTP 412 `application/problem+json` response
-	ApplicationProblemJSON412 *PreconditionFailed
-	// ApplicationProblemJSON422 the response for an HTTP 422 `application/problem+json` response
-	ApplicationProblemJSON422 *IdempotencyMismatch
-	// ApplicationProblemJSON429 the response for an HTTP 429 `application/problem+json` response
-	ApplicationProblemJSON429 *TooManyJobs
-	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
-	ApplicationProblemJSON503 *Unavailable
-	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
-	ApplicationProblemJSONDefault *Other
 	// Headers202 the parsed response headers for an HTTP 202 response
 	Headers202 *DeleteVolumeResponse202Headers
-	// Headers503 the parsed response headers for an HTTP 503 response
-	Headers503 *DeleteVolumeResponse503Headers
 }
 
 // GetJSON202 returns the response for an HTTP 202 `application/json` response
 func (r DeleteVolumeResponse) GetJSON202() *Unfinished {
 	return r.JSON202
-}
-
-// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
-func (r DeleteVolumeResponse) GetApplicationProblemJSON400() *BadRequest {
-	return r.ApplicationProblemJSON400
-}
-
-// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
-func (r DeleteVolumeResponse) GetApplicationProblemJSON404() *NotFound {
-	return r.ApplicationProblemJSON404
-}
-
-// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
-func (r DeleteVolumeResponse) GetApplicationProblemJSON409() *Problem {
-	return r.ApplicationProblemJSON409
-}
-
-// GetApplicationProblemJSON412 returns the response for an HTTP 412 `application/problem+json` response
-func (r DeleteVolumeResponse) GetApplicationProblemJSON412() *PreconditionFailed {
-	return r.ApplicationProblemJSON412
-}
-
-// GetApplicationProblemJSON422 returns the response for an HTTP 422 `application/problem+json` response
-func (r DeleteVolumeResponse) GetApplicationProblemJSON422() *IdempotencyMismatch {
-	return r.ApplicationProblemJSON422
-}
-
-// GetApplicationProblemJSON429 returns the response for an HTTP 429 `application/problem+json` response
-func (r DeleteVolumeResponse) GetApplicationProblemJSON429() *TooManyJobs {
-	return r.ApplicationProblemJSON429
-}
-
-// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
-func (r DeleteVolumeResponse) GetApplicationProblemJSON503() *Unavailable {
-	return r.ApplicationProblemJSON503
-}
-
-// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
-func (r DeleteVolumeResponse) GetApplicationProblemJSONDefault() *Other {
-	return r.ApplicationProblemJSONDefault
 }
 
 // GetBody returns the raw response body bytes
@@ -10170,12 +15809,6 @@ type GetVolumeResponse struct {
 	HTTPResponse *http.Response
 	// JSON200 the response for an HTTP 200 `application/json` response
 	JSON200 *Volume
-	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
-	ApplicationProblemJSON400 *BadRequest
-	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
-	ApplicationProblemJSON404 *NotFound
-	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
-	ApplicationProblemJSONDefault *Other
 	// Headers200 the parsed response headers for an HTTP 200 response
 	Headers200 *GetVolumeResponse200Headers
 }
@@ -10183,21 +15816,6 @@ type GetVolumeResponse struct {
 // GetJSON200 returns the response for an HTTP 200 `application/json` response
 func (r GetVolumeResponse) GetJSON200() *Volume {
 	return r.JSON200
-}
-
-// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
-func (r GetVolumeResponse) GetApplicationProblemJSON400() *BadRequest {
-	return r.ApplicationProblemJSON400
-}
-
-// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
-func (r GetVolumeResponse) GetApplicationProblemJSON404() *NotFound {
-	return r.ApplicationProblemJSON404
-}
-
-// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
-func (r GetVolumeResponse) GetApplicationProblemJSONDefault() *Other {
-	return r.ApplicationProblemJSONDefault
 }
 
 // GetBody returns the raw response body bytes
@@ -10229,51 +15847,71 @@ func (r GetVolumeResponse) ContentType() string {
 	return ""
 }
 
-// VolumeArrivedResponse503Headers the declared response headers of an HTTP 503 response for VolumeArrived
-type VolumeArrivedResponse503Headers struct {
-	RetryAfter int
+// UpdateVolumeResponse200Headers the declared response headers of an HTTP 200 response for UpdateVolume
+type UpdateVolumeResponse200Headers struct {
+	ETag string
+}
+
+// UpdateVolumeResponse202Headers the declared response headers of an HTTP 202 response for UpdateVolume
+type UpdateVolumeResponse202Headers struct {
+	Location string
+}
+
+type UpdateVolumeResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *Volume
+	// JSON202 the response for an HTTP 202 `application/json` response
+	JSON202 *Unfinished
+	// Headers200 the parsed response headers for an HTTP 200 response
+	Headers200 *UpdateVolumeResponse200Headers
+	// Headers202 the parsed response headers for an HTTP 202 response
+	Headers202 *UpdateVolumeResponse202Headers
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r UpdateVolumeResponse) GetJSON200() *Volume {
+	return r.JSON200
+}
+
+// GetJSON202 returns the response for an HTTP 202 `application/json` response
+func (r UpdateVolumeResponse) GetJSON202() *Unfinished {
+	return r.JSON202
+}
+
+// GetBody returns the raw response body bytes
+func (r UpdateVolumeResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r UpdateVolumeResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r UpdateVolumeResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r UpdateVolumeResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
 }
 
 type VolumeArrivedResponse struct {
 	Body         []byte
 	HTTPResponse *http.Response
-	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
-	ApplicationProblemJSON400 *BadRequest
-	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
-	ApplicationProblemJSON404 *Problem
-	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
-	ApplicationProblemJSON409 *Problem
-	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
-	ApplicationProblemJSON503 *Unavailable
-	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
-	ApplicationProblemJSONDefault *Other
-	// Headers503 the parsed response headers for an HTTP 503 response
-	Headers503 *VolumeArrivedResponse503Headers
-}
-
-// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
-func (r VolumeArrivedResponse) GetApplicationProblemJSON400() *BadRequest {
-	return r.ApplicationProblemJSON400
-}
-
-// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
-func (r VolumeArrivedResponse) GetApplicationProblemJSON404() *Problem {
-	return r.ApplicationProblemJSON404
-}
-
-// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
-func (r VolumeArrivedResponse) GetApplicationProblemJSON409() *Problem {
-	return r.ApplicationProblemJSON409
-}
-
-// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
-func (r VolumeArrivedResponse) GetApplicationProblemJSON503() *Unavailable {
-	return r.ApplicationProblemJSON503
-}
-
-// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
-func (r VolumeArrivedResponse) GetApplicationProblemJSONDefault() *Other {
-	return r.ApplicationProblemJSONDefault
 }
 
 // GetBody returns the raw response body bytes
@@ -10305,9 +15943,127 @@ func (r VolumeArrivedResponse) ContentType() string {
 	return ""
 }
 
-// ChangeCopiesResponse503Headers the declared response headers of an HTTP 503 response for ChangeCopies
-type ChangeCopiesResponse503Headers struct {
-	RetryAfter int
+type ListVolumeBackupsResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *BackupList
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r ListVolumeBackupsResponse) GetJSON200() *BackupList {
+	return r.JSON200
+}
+
+// GetBody returns the raw response body bytes
+func (r ListVolumeBackupsResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r ListVolumeBackupsResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r ListVolumeBackupsResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r ListVolumeBackupsResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type GetVolumeClientsResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *VolumeClients
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r GetVolumeClientsResponse) GetJSON200() *VolumeClients {
+	return r.JSON200
+}
+
+// GetBody returns the raw response body bytes
+func (r GetVolumeClientsResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r GetVolumeClientsResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r GetVolumeClientsResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r GetVolumeClientsResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type ChangeVolumeClientResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *VolumeClients
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r ChangeVolumeClientResponse) GetJSON200() *VolumeClients {
+	return r.JSON200
+}
+
+// GetBody returns the raw response body bytes
+func (r ChangeVolumeClientResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r ChangeVolumeClientResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r ChangeVolumeClientResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r ChangeVolumeClientResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
 }
 
 type ChangeCopiesResponse struct {
@@ -10315,48 +16071,11 @@ type ChangeCopiesResponse struct {
 	HTTPResponse *http.Response
 	// JSON200 the response for an HTTP 200 `application/json` response
 	JSON200 *CopySet
-	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
-	ApplicationProblemJSON400 *BadRequest
-	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
-	ApplicationProblemJSON404 *Problem
-	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
-	ApplicationProblemJSON409 *Problem
-	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
-	ApplicationProblemJSON503 *Unavailable
-	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
-	ApplicationProblemJSONDefault *Other
-	// Headers503 the parsed response headers for an HTTP 503 response
-	Headers503 *ChangeCopiesResponse503Headers
 }
 
 // GetJSON200 returns the response for an HTTP 200 `application/json` response
 func (r ChangeCopiesResponse) GetJSON200() *CopySet {
 	return r.JSON200
-}
-
-// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
-func (r ChangeCopiesResponse) GetApplicationProblemJSON400() *BadRequest {
-	return r.ApplicationProblemJSON400
-}
-
-// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
-func (r ChangeCopiesResponse) GetApplicationProblemJSON404() *Problem {
-	return r.ApplicationProblemJSON404
-}
-
-// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
-func (r ChangeCopiesResponse) GetApplicationProblemJSON409() *Problem {
-	return r.ApplicationProblemJSON409
-}
-
-// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
-func (r ChangeCopiesResponse) GetApplicationProblemJSON503() *Unavailable {
-	return r.ApplicationProblemJSON503
-}
-
-// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
-func (r ChangeCopiesResponse) GetApplicationProblemJSONDefault() *Other {
-	return r.ApplicationProblemJSONDefault
 }
 
 // GetBody returns the raw response body bytes
@@ -10388,9 +16107,154 @@ func (r ChangeCopiesResponse) ContentType() string {
 	return ""
 }
 
-// GetVolumeHostsResponse503Headers the declared response headers of an HTTP 503 response for GetVolumeHosts
-type GetVolumeHostsResponse503Headers struct {
-	RetryAfter int
+type MoveCopyResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON202 the response for an HTTP 202 `application/json` response
+	JSON202 *OperatorStatus
+}
+
+// GetJSON202 returns the response for an HTTP 202 `application/json` response
+func (r MoveCopyResponse) GetJSON202() *OperatorStatus {
+	return r.JSON202
+}
+
+// GetBody returns the raw response body bytes
+func (r MoveCopyResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r MoveCopyResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r MoveCopyResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r MoveCopyResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type SetCopyPolicyResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+}
+
+// GetBody returns the raw response body bytes
+func (r SetCopyPolicyResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r SetCopyPolicyResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r SetCopyPolicyResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r SetCopyPolicyResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type VolumeFlattenedResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *VolumeFlattenedAnswer
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r VolumeFlattenedResponse) GetJSON200() *VolumeFlattenedAnswer {
+	return r.JSON200
+}
+
+// GetBody returns the raw response body bytes
+func (r VolumeFlattenedResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r VolumeFlattenedResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r VolumeFlattenedResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r VolumeFlattenedResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type ReserveGrowthResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+}
+
+// GetBody returns the raw response body bytes
+func (r ReserveGrowthResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r ReserveGrowthResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r ReserveGrowthResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r ReserveGrowthResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
 }
 
 type GetVolumeHostsResponse struct {
@@ -10398,41 +16262,11 @@ type GetVolumeHostsResponse struct {
 	HTTPResponse *http.Response
 	// JSON200 the response for an HTTP 200 `application/json` response
 	JSON200 *VolumeHosts
-	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
-	ApplicationProblemJSON400 *BadRequest
-	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
-	ApplicationProblemJSON404 *NotFound
-	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
-	ApplicationProblemJSON503 *Unavailable
-	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
-	ApplicationProblemJSONDefault *Other
-	// Headers503 the parsed response headers for an HTTP 503 response
-	Headers503 *GetVolumeHostsResponse503Headers
 }
 
 // GetJSON200 returns the response for an HTTP 200 `application/json` response
 func (r GetVolumeHostsResponse) GetJSON200() *VolumeHosts {
 	return r.JSON200
-}
-
-// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
-func (r GetVolumeHostsResponse) GetApplicationProblemJSON400() *BadRequest {
-	return r.ApplicationProblemJSON400
-}
-
-// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
-func (r GetVolumeHostsResponse) GetApplicationProblemJSON404() *NotFound {
-	return r.ApplicationProblemJSON404
-}
-
-// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
-func (r GetVolumeHostsResponse) GetApplicationProblemJSON503() *Unavailable {
-	return r.ApplicationProblemJSON503
-}
-
-// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
-func (r GetVolumeHostsResponse) GetApplicationProblemJSONDefault() *Other {
-	return r.ApplicationProblemJSONDefault
 }
 
 // GetBody returns the raw response body bytes
@@ -10464,58 +16298,16 @@ func (r GetVolumeHostsResponse) ContentType() string {
 	return ""
 }
 
-// ListHostResponse503Headers the declared response headers of an HTTP 503 response for ListHost
-type ListHostResponse503Headers struct {
-	RetryAfter int
-}
-
 type ListHostResponse struct {
 	Body         []byte
 	HTTPResponse *http.Response
 	// JSON200 the response for an HTTP 200 `application/json` response
 	JSON200 *VolumeHosts
-	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
-	ApplicationProblemJSON400 *BadRequest
-	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
-	ApplicationProblemJSON404 *NotFound
-	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
-	ApplicationProblemJSON409 *Problem
-	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
-	ApplicationProblemJSON503 *Unavailable
-	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
-	ApplicationProblemJSONDefault *Other
-	// Headers503 the parsed response headers for an HTTP 503 response
-	Headers503 *ListHostResponse503Headers
 }
 
 // GetJSON200 returns the response for an HTTP 200 `application/json` response
 func (r ListHostResponse) GetJSON200() *VolumeHosts {
 	return r.JSON200
-}
-
-// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
-func (r ListHostResponse) GetApplicationProblemJSON400() *BadRequest {
-	return r.ApplicationProblemJSON400
-}
-
-// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
-func (r ListHostResponse) GetApplicationProblemJSON404() *NotFound {
-	return r.ApplicationProblemJSON404
-}
-
-// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
-func (r ListHostResponse) GetApplicationProblemJSON409() *Problem {
-	return r.ApplicationProblemJSON409
-}
-
-// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
-func (r ListHostResponse) GetApplicationProblemJSON503() *Unavailable {
-	return r.ApplicationProblemJSON503
-}
-
-// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
-func (r ListHostResponse) GetApplicationProblemJSONDefault() *Other {
-	return r.ApplicationProblemJSONDefault
 }
 
 // GetBody returns the raw response body bytes
@@ -10547,51 +16339,9 @@ func (r ListHostResponse) ContentType() string {
 	return ""
 }
 
-// ReleaseHostResponse503Headers the declared response headers of an HTTP 503 response for ReleaseHost
-type ReleaseHostResponse503Headers struct {
-	RetryAfter int
-}
-
 type ReleaseHostResponse struct {
 	Body         []byte
 	HTTPResponse *http.Response
-	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
-	ApplicationProblemJSON400 *BadRequest
-	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
-	ApplicationProblemJSON404 *NotFound
-	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
-	ApplicationProblemJSON409 *Problem
-	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
-	ApplicationProblemJSON503 *Unavailable
-	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
-	ApplicationProblemJSONDefault *Other
-	// Headers503 the parsed response headers for an HTTP 503 response
-	Headers503 *ReleaseHostResponse503Headers
-}
-
-// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
-func (r ReleaseHostResponse) GetApplicationProblemJSON400() *BadRequest {
-	return r.ApplicationProblemJSON400
-}
-
-// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
-func (r ReleaseHostResponse) GetApplicationProblemJSON404() *NotFound {
-	return r.ApplicationProblemJSON404
-}
-
-// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
-func (r ReleaseHostResponse) GetApplicationProblemJSON409() *Problem {
-	return r.ApplicationProblemJSON409
-}
-
-// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
-func (r ReleaseHostResponse) GetApplicationProblemJSON503() *Unavailable {
-	return r.ApplicationProblemJSON503
-}
-
-// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
-func (r ReleaseHostResponse) GetApplicationProblemJSONDefault() *Other {
-	return r.ApplicationProblemJSONDefault
 }
 
 // GetBody returns the raw response body bytes
@@ -10623,51 +16373,9 @@ func (r ReleaseHostResponse) ContentType() string {
 	return ""
 }
 
-// AnnounceGatewayResponse503Headers the declared response headers of an HTTP 503 response for AnnounceGateway
-type AnnounceGatewayResponse503Headers struct {
-	RetryAfter int
-}
-
 type AnnounceGatewayResponse struct {
 	Body         []byte
 	HTTPResponse *http.Response
-	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
-	ApplicationProblemJSON400 *BadRequest
-	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
-	ApplicationProblemJSON404 *NotFound
-	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
-	ApplicationProblemJSON409 *Problem
-	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
-	ApplicationProblemJSON503 *Unavailable
-	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
-	ApplicationProblemJSONDefault *Other
-	// Headers503 the parsed response headers for an HTTP 503 response
-	Headers503 *AnnounceGatewayResponse503Headers
-}
-
-// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
-func (r AnnounceGatewayResponse) GetApplicationProblemJSON400() *BadRequest {
-	return r.ApplicationProblemJSON400
-}
-
-// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
-func (r AnnounceGatewayResponse) GetApplicationProblemJSON404() *NotFound {
-	return r.ApplicationProblemJSON404
-}
-
-// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
-func (r AnnounceGatewayResponse) GetApplicationProblemJSON409() *Problem {
-	return r.ApplicationProblemJSON409
-}
-
-// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
-func (r AnnounceGatewayResponse) GetApplicationProblemJSON503() *Unavailable {
-	return r.ApplicationProblemJSON503
-}
-
-// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
-func (r AnnounceGatewayResponse) GetApplicationProblemJSONDefault() *Other {
-	return r.ApplicationProblemJSONDefault
 }
 
 // GetBody returns the raw response body bytes
@@ -10699,14 +16407,207 @@ func (r AnnounceGatewayResponse) ContentType() string {
 	return ""
 }
 
+type RecordVolumeKeysResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+}
+
+// GetBody returns the raw response body bytes
+func (r RecordVolumeKeysResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r RecordVolumeKeysResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r RecordVolumeKeysResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r RecordVolumeKeysResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type RewrapVolumeKeysResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *WrappedKeys
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r RewrapVolumeKeysResponse) GetJSON200() *WrappedKeys {
+	return r.JSON200
+}
+
+// GetBody returns the raw response body bytes
+func (r RewrapVolumeKeysResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r RewrapVolumeKeysResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r RewrapVolumeKeysResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r RewrapVolumeKeysResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type UnwrapVolumeKeysResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *DataKeys
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r UnwrapVolumeKeysResponse) GetJSON200() *DataKeys {
+	return r.JSON200
+}
+
+// GetBody returns the raw response body bytes
+func (r UnwrapVolumeKeysResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r UnwrapVolumeKeysResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r UnwrapVolumeKeysResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r UnwrapVolumeKeysResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type GetVolumeLimitsResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *VolumeLimits
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r GetVolumeLimitsResponse) GetJSON200() *VolumeLimits {
+	return r.JSON200
+}
+
+// GetBody returns the raw response body bytes
+func (r GetVolumeLimitsResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r GetVolumeLimitsResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r GetVolumeLimitsResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r GetVolumeLimitsResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type SetVolumeLimitsResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *VolumeLimits
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r SetVolumeLimitsResponse) GetJSON200() *VolumeLimits {
+	return r.JSON200
+}
+
+// GetBody returns the raw response body bytes
+func (r SetVolumeLimitsResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r SetVolumeLimitsResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r SetVolumeLimitsResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r SetVolumeLimitsResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
 // ReplaceVolumeLogResponse201Headers the declared response headers of an HTTP 201 response for ReplaceVolumeLog
 type ReplaceVolumeLogResponse201Headers struct {
 	ETag string
-}
-
-// ReplaceVolumeLogResponse503Headers the declared response headers of an HTTP 503 response for ReplaceVolumeLog
-type ReplaceVolumeLogResponse503Headers struct {
-	RetryAfter int
 }
 
 type ReplaceVolumeLogResponse struct {
@@ -10714,64 +16615,13 @@ type ReplaceVolumeLogResponse struct {
 	HTTPResponse *http.Response
 	// JSON201 the response for an HTTP 201 `application/json` response
 	JSON201 *Volume
-	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
-	ApplicationProblemJSON400 *BadRequest
-	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
-	ApplicationProblemJSON404 *NotFound
-	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
-	ApplicationProblemJSON409 *Problem
-	// ApplicationProblemJSON412 the response for an HTTP 412 `application/problem+json` response
-	ApplicationProblemJSON412 *Problem
-	// ApplicationProblemJSON422 the response for an HTTP 422 `application/problem+json` response
-	ApplicationProblemJSON422 *IdempotencyMismatch
-	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
-	ApplicationProblemJSON503 *Unavailable
-	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
-	ApplicationProblemJSONDefault *Other
 	// Headers201 the parsed response headers for an HTTP 201 response
 	Headers201 *ReplaceVolumeLogResponse201Headers
-	// Headers503 the parsed response headers for an HTTP 503 response
-	Headers503 *ReplaceVolumeLogResponse503Headers
 }
 
 // GetJSON201 returns the response for an HTTP 201 `application/json` response
 func (r ReplaceVolumeLogResponse) GetJSON201() *Volume {
 	return r.JSON201
-}
-
-// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
-func (r ReplaceVolumeLogResponse) GetApplicationProblemJSON400() *BadRequest {
-	return r.ApplicationProblemJSON400
-}
-
-// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
-func (r ReplaceVolumeLogResponse) GetApplicationProblemJSON404() *NotFound {
-	return r.ApplicationProblemJSON404
-}
-
-// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
-func (r ReplaceVolumeLogResponse) GetApplicationProblemJSON409() *Problem {
-	return r.ApplicationProblemJSON409
-}
-
-// GetApplicationProblemJSON412 returns the response for an HTTP 412 `application/problem+json` response
-func (r ReplaceVolumeLogResponse) GetApplicationProblemJSON412() *Problem {
-	return r.ApplicationProblemJSON412
-}
-
-// GetApplicationProblemJSON422 returns the response for an HTTP 422 `application/problem+json` response
-func (r ReplaceVolumeLogResponse) GetApplicationProblemJSON422() *IdempotencyMismatch {
-	return r.ApplicationProblemJSON422
-}
-
-// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
-func (r ReplaceVolumeLogResponse) GetApplicationProblemJSON503() *Unavailable {
-	return r.ApplicationProblemJSON503
-}
-
-// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
-func (r ReplaceVolumeLogResponse) GetApplicationProblemJSONDefault() *Other {
-	return r.ApplicationProblemJSONDefault
 }
 
 // GetBody returns the raw response body bytes
@@ -10803,51 +16653,84 @@ func (r ReplaceVolumeLogResponse) ContentType() string {
 	return ""
 }
 
-// MoveVolumeResponse503Headers the declared response headers of an HTTP 503 response for MoveVolume
-type MoveVolumeResponse503Headers struct {
-	RetryAfter int
+type UnmapVolumeResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+}
+
+// GetBody returns the raw response body bytes
+func (r UnmapVolumeResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r UnmapVolumeResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r UnmapVolumeResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r UnmapVolumeResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type MapVolumeResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *Mapping
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r MapVolumeResponse) GetJSON200() *Mapping {
+	return r.JSON200
+}
+
+// GetBody returns the raw response body bytes
+func (r MapVolumeResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r MapVolumeResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r MapVolumeResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r MapVolumeResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
 }
 
 type MoveVolumeResponse struct {
 	Body         []byte
 	HTTPResponse *http.Response
-	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
-	ApplicationProblemJSON400 *BadRequest
-	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
-	ApplicationProblemJSON404 *NotFound
-	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
-	ApplicationProblemJSON409 *Problem
-	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
-	ApplicationProblemJSON503 *Unavailable
-	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
-	ApplicationProblemJSONDefault *Other
-	// Headers503 the parsed response headers for an HTTP 503 response
-	Headers503 *MoveVolumeResponse503Headers
-}
-
-// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
-func (r MoveVolumeResponse) GetApplicationProblemJSON400() *BadRequest {
-	return r.ApplicationProblemJSON400
-}
-
-// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
-func (r MoveVolumeResponse) GetApplicationProblemJSON404() *NotFound {
-	return r.ApplicationProblemJSON404
-}
-
-// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
-func (r MoveVolumeResponse) GetApplicationProblemJSON409() *Problem {
-	return r.ApplicationProblemJSON409
-}
-
-// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
-func (r MoveVolumeResponse) GetApplicationProblemJSON503() *Unavailable {
-	return r.ApplicationProblemJSON503
-}
-
-// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
-func (r MoveVolumeResponse) GetApplicationProblemJSONDefault() *Other {
-	return r.ApplicationProblemJSONDefault
 }
 
 // GetBody returns the raw response body bytes
@@ -10879,58 +16762,9 @@ func (r MoveVolumeResponse) ContentType() string {
 	return ""
 }
 
-// RenameVolumeResponse503Headers the declared response headers of an HTTP 503 response for RenameVolume
-type RenameVolumeResponse503Headers struct {
-	RetryAfter int
-}
-
 type RenameVolumeResponse struct {
 	Body         []byte
 	HTTPResponse *http.Response
-	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
-	ApplicationProblemJSON400 *BadRequest
-	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
-	ApplicationProblemJSON404 *NotFound
-	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
-	ApplicationProblemJSON409 *Problem
-	// ApplicationProblemJSON412 the response for an HTTP 412 `application/problem+json` response
-	ApplicationProblemJSON412 *PreconditionFailed
-	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
-	ApplicationProblemJSON503 *Unavailable
-	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
-	ApplicationProblemJSONDefault *Other
-	// Headers503 the parsed response headers for an HTTP 503 response
-	Headers503 *RenameVolumeResponse503Headers
-}
-
-// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
-func (r RenameVolumeResponse) GetApplicationProblemJSON400() *BadRequest {
-	return r.ApplicationProblemJSON400
-}
-
-// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
-func (r RenameVolumeResponse) GetApplicationProblemJSON404() *NotFound {
-	return r.ApplicationProblemJSON404
-}
-
-// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
-func (r RenameVolumeResponse) GetApplicationProblemJSON409() *Problem {
-	return r.ApplicationProblemJSON409
-}
-
-// GetApplicationProblemJSON412 returns the response for an HTTP 412 `application/problem+json` response
-func (r RenameVolumeResponse) GetApplicationProblemJSON412() *PreconditionFailed {
-	return r.ApplicationProblemJSON412
-}
-
-// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
-func (r RenameVolumeResponse) GetApplicationProblemJSON503() *Unavailable {
-	return r.ApplicationProblemJSON503
-}
-
-// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
-func (r RenameVolumeResponse) GetApplicationProblemJSONDefault() *Other {
-	return r.ApplicationProblemJSONDefault
 }
 
 // GetBody returns the raw response body bytes
@@ -10962,51 +16796,282 @@ func (r RenameVolumeResponse) ContentType() string {
 	return ""
 }
 
-// ReportVolumeResponse503Headers the declared response headers of an HTTP 503 response for ReportVolume
-type ReportVolumeResponse503Headers struct {
-	RetryAfter int
+type GetProtectionResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *Protection
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r GetProtectionResponse) GetJSON200() *Protection {
+	return r.JSON200
+}
+
+// GetBody returns the raw response body bytes
+func (r GetProtectionResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r GetProtectionResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r GetProtectionResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r GetProtectionResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type SetProtectionResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *Protection
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r SetProtectionResponse) GetJSON200() *Protection {
+	return r.JSON200
+}
+
+// GetBody returns the raw response body bytes
+func (r SetProtectionResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r SetProtectionResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r SetProtectionResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r SetProtectionResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type ReportProtectionResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+}
+
+// GetBody returns the raw response body bytes
+func (r ReportProtectionResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r ReportProtectionResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r ReportProtectionResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r ReportProtectionResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type UnpublishVolumeResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+}
+
+// GetBody returns the raw response body bytes
+func (r UnpublishVolumeResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r UnpublishVolumeResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r UnpublishVolumeResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r UnpublishVolumeResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type PublishVolumeResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *Publication
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r PublishVolumeResponse) GetJSON200() *Publication {
+	return r.JSON200
+}
+
+// GetBody returns the raw response body bytes
+func (r PublishVolumeResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r PublishVolumeResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r PublishVolumeResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r PublishVolumeResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type ReportPublicationResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *PublicationOrders
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r ReportPublicationResponse) GetJSON200() *PublicationOrders {
+	return r.JSON200
+}
+
+// GetBody returns the raw response body bytes
+func (r ReportPublicationResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r ReportPublicationResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r ReportPublicationResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r ReportPublicationResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type ReconcileVolumeResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *Volume
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r ReconcileVolumeResponse) GetJSON200() *Volume {
+	return r.JSON200
+}
+
+// GetBody returns the raw response body bytes
+func (r ReconcileVolumeResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r ReconcileVolumeResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r ReconcileVolumeResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r ReconcileVolumeResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
 }
 
 type ReportVolumeResponse struct {
 	Body         []byte
 	HTTPResponse *http.Response
-	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
-	ApplicationProblemJSON400 *BadRequest
-	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
-	ApplicationProblemJSON404 *Problem
-	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
-	ApplicationProblemJSON409 *Problem
-	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
-	ApplicationProblemJSON503 *Unavailable
-	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
-	ApplicationProblemJSONDefault *Other
-	// Headers503 the parsed response headers for an HTTP 503 response
-	Headers503 *ReportVolumeResponse503Headers
-}
-
-// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
-func (r ReportVolumeResponse) GetApplicationProblemJSON400() *BadRequest {
-	return r.ApplicationProblemJSON400
-}
-
-// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
-func (r ReportVolumeResponse) GetApplicationProblemJSON404() *Problem {
-	return r.ApplicationProblemJSON404
-}
-
-// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
-func (r ReportVolumeResponse) GetApplicationProblemJSON409() *Problem {
-	return r.ApplicationProblemJSON409
-}
-
-// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
-func (r ReportVolumeResponse) GetApplicationProblemJSON503() *Unavailable {
-	return r.ApplicationProblemJSON503
-}
-
-// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
-func (r ReportVolumeResponse) GetApplicationProblemJSONDefault() *Other {
-	return r.ApplicationProblemJSONDefault
 }
 
 // GetBody returns the raw response body bytes
@@ -11043,81 +17108,18 @@ type ResizeVolumeResponse202Headers struct {
 	Location string
 }
 
-// ResizeVolumeResponse503Headers the declared response headers of an HTTP 503 response for ResizeVolume
-type ResizeVolumeResponse503Headers struct {
-	RetryAfter int
-}
-
 type ResizeVolumeResponse struct {
 	Body         []byte
 	HTTPResponse *http.Response
 	// JSON202 the response for an HTTP 202 `application/json` response
 	JSON202 *Unfinished
-	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
-	ApplicationProblemJSON400 *BadRequest
-	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
-	ApplicationProblemJSON404 *NotFound
-	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
-	ApplicationProblemJSON409 *Problem
-	// ApplicationProblemJSON412 the response for an HTTP 412 `application/problem+json` response
-	ApplicationProblemJSON412 *PreconditionFailed
-	// ApplicationProblemJSON422 the response for an HTTP 422 `application/problem+json` response
-	ApplicationProblemJSON422 *IdempotencyMismatch
-	// ApplicationProblemJSON429 the response for an HTTP 429 `application/problem+json` response
-	ApplicationProblemJSON429 *TooManyJobs
-	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
-	ApplicationProblemJSON503 *Unavailable
-	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
-	ApplicationProblemJSONDefault *Other
 	// Headers202 the parsed response headers for an HTTP 202 response
 	Headers202 *ResizeVolumeResponse202Headers
-	// Headers503 the parsed response headers for an HTTP 503 response
-	Headers503 *ResizeVolumeResponse503Headers
 }
 
 // GetJSON202 returns the response for an HTTP 202 `application/json` response
 func (r ResizeVolumeResponse) GetJSON202() *Unfinished {
 	return r.JSON202
-}
-
-// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
-func (r ResizeVolumeResponse) GetApplicationProblemJSON400() *BadRequest {
-	return r.ApplicationProblemJSON400
-}
-
-// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
-func (r ResizeVolumeResponse) GetApplicationProblemJSON404() *NotFound {
-	return r.ApplicationProblemJSON404
-}
-
-// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
-func (r ResizeVolumeResponse) GetApplicationProblemJSON409() *Problem {
-	return r.ApplicationProblemJSON409
-}
-
-// GetApplicationProblemJSON412 returns the response for an HTTP 412 `application/problem+json` response
-func (r ResizeVolumeResponse) GetApplicationProblemJSON412() *PreconditionFailed {
-	return r.ApplicationProblemJSON412
-}
-
-// GetApplicationProblemJSON422 returns the response for an HTTP 422 `application/problem+json` response
-func (r ResizeVolumeResponse) GetApplicationProblemJSON422() *IdempotencyMismatch {
-	return r.ApplicationProblemJSON422
-}
-
-// GetApplicationProblemJSON429 returns the response for an HTTP 429 `application/problem+json` response
-func (r ResizeVolumeResponse) GetApplicationProblemJSON429() *TooManyJobs {
-	return r.ApplicationProblemJSON429
-}
-
-// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
-func (r ResizeVolumeResponse) GetApplicationProblemJSON503() *Unavailable {
-	return r.ApplicationProblemJSON503
-}
-
-// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
-func (r ResizeVolumeResponse) GetApplicationProblemJSONDefault() *Other {
-	return r.ApplicationProblemJSONDefault
 }
 
 // GetBody returns the raw response body bytes
@@ -11149,65 +17151,16 @@ func (r ResizeVolumeResponse) ContentType() string {
 	return ""
 }
 
-// RetireVolumeResponse503Headers the declared response headers of an HTTP 503 response for RetireVolume
-type RetireVolumeResponse503Headers struct {
-	RetryAfter int
-}
-
 type RetireVolumeResponse struct {
 	Body         []byte
 	HTTPResponse *http.Response
 	// JSON200 the response for an HTTP 200 `application/json` response
 	JSON200 *RetiredVolume
-	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
-	ApplicationProblemJSON400 *BadRequest
-	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
-	ApplicationProblemJSON404 *NotFound
-	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
-	ApplicationProblemJSON409 *Problem
-	// ApplicationProblemJSON412 the response for an HTTP 412 `application/problem+json` response
-	ApplicationProblemJSON412 *PreconditionFailed
-	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
-	ApplicationProblemJSON503 *Unavailable
-	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
-	ApplicationProblemJSONDefault *Other
-	// Headers503 the parsed response headers for an HTTP 503 response
-	Headers503 *RetireVolumeResponse503Headers
 }
 
 // GetJSON200 returns the response for an HTTP 200 `application/json` response
 func (r RetireVolumeResponse) GetJSON200() *RetiredVolume {
 	return r.JSON200
-}
-
-// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
-func (r RetireVolumeResponse) GetApplicationProblemJSON400() *BadRequest {
-	return r.ApplicationProblemJSON400
-}
-
-// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
-func (r RetireVolumeResponse) GetApplicationProblemJSON404() *NotFound {
-	return r.ApplicationProblemJSON404
-}
-
-// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
-func (r RetireVolumeResponse) GetApplicationProblemJSON409() *Problem {
-	return r.ApplicationProblemJSON409
-}
-
-// GetApplicationProblemJSON412 returns the response for an HTTP 412 `application/problem+json` response
-func (r RetireVolumeResponse) GetApplicationProblemJSON412() *PreconditionFailed {
-	return r.ApplicationProblemJSON412
-}
-
-// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
-func (r RetireVolumeResponse) GetApplicationProblemJSON503() *Unavailable {
-	return r.ApplicationProblemJSON503
-}
-
-// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
-func (r RetireVolumeResponse) GetApplicationProblemJSONDefault() *Other {
-	return r.ApplicationProblemJSONDefault
 }
 
 // GetBody returns the raw response body bytes
@@ -11239,9 +17192,52 @@ func (r RetireVolumeResponse) ContentType() string {
 	return ""
 }
 
-// NextSnapshotTaskResponse503Headers the declared response headers of an HTTP 503 response for NextSnapshotTask
-type NextSnapshotTaskResponse503Headers struct {
-	RetryAfter int
+// RollbackVolumeResponse202Headers the declared response headers of an HTTP 202 response for RollbackVolume
+type RollbackVolumeResponse202Headers struct {
+	Location string
+}
+
+type RollbackVolumeResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON202 the response for an HTTP 202 `application/json` response
+	JSON202 *Unfinished
+	// Headers202 the parsed response headers for an HTTP 202 response
+	Headers202 *RollbackVolumeResponse202Headers
+}
+
+// GetJSON202 returns the response for an HTTP 202 `application/json` response
+func (r RollbackVolumeResponse) GetJSON202() *Unfinished {
+	return r.JSON202
+}
+
+// GetBody returns the raw response body bytes
+func (r RollbackVolumeResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r RollbackVolumeResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r RollbackVolumeResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r RollbackVolumeResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
 }
 
 type NextSnapshotTaskResponse struct {
@@ -11249,48 +17245,11 @@ type NextSnapshotTaskResponse struct {
 	HTTPResponse *http.Response
 	// JSON200 the response for an HTTP 200 `application/json` response
 	JSON200 *NextSnapshotTask
-	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
-	ApplicationProblemJSON400 *BadRequest
-	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
-	ApplicationProblemJSON404 *Problem
-	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
-	ApplicationProblemJSON409 *Problem
-	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
-	ApplicationProblemJSON503 *Unavailable
-	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
-	ApplicationProblemJSONDefault *Other
-	// Headers503 the parsed response headers for an HTTP 503 response
-	Headers503 *NextSnapshotTaskResponse503Headers
 }
 
 // GetJSON200 returns the response for an HTTP 200 `application/json` response
 func (r NextSnapshotTaskResponse) GetJSON200() *NextSnapshotTask {
 	return r.JSON200
-}
-
-// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
-func (r NextSnapshotTaskResponse) GetApplicationProblemJSON400() *BadRequest {
-	return r.ApplicationProblemJSON400
-}
-
-// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
-func (r NextSnapshotTaskResponse) GetApplicationProblemJSON404() *Problem {
-	return r.ApplicationProblemJSON404
-}
-
-// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
-func (r NextSnapshotTaskResponse) GetApplicationProblemJSON409() *Problem {
-	return r.ApplicationProblemJSON409
-}
-
-// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
-func (r NextSnapshotTaskResponse) GetApplicationProblemJSON503() *Unavailable {
-	return r.ApplicationProblemJSON503
-}
-
-// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
-func (r NextSnapshotTaskResponse) GetApplicationProblemJSONDefault() *Other {
-	return r.ApplicationProblemJSONDefault
 }
 
 // GetBody returns the raw response body bytes
@@ -11332,12 +17291,6 @@ type ListSnapshotsResponse struct {
 	HTTPResponse *http.Response
 	// JSON200 the response for an HTTP 200 `application/json` response
 	JSON200 *SnapshotList
-	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
-	ApplicationProblemJSON400 *BadRequest
-	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
-	ApplicationProblemJSON404 *NotFound
-	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
-	ApplicationProblemJSONDefault *Other
 	// Headers200 the parsed response headers for an HTTP 200 response
 	Headers200 *ListSnapshotsResponse200Headers
 }
@@ -11345,21 +17298,6 @@ type ListSnapshotsResponse struct {
 // GetJSON200 returns the response for an HTTP 200 `application/json` response
 func (r ListSnapshotsResponse) GetJSON200() *SnapshotList {
 	return r.JSON200
-}
-
-// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
-func (r ListSnapshotsResponse) GetApplicationProblemJSON400() *BadRequest {
-	return r.ApplicationProblemJSON400
-}
-
-// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
-func (r ListSnapshotsResponse) GetApplicationProblemJSON404() *NotFound {
-	return r.ApplicationProblemJSON404
-}
-
-// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
-func (r ListSnapshotsResponse) GetApplicationProblemJSONDefault() *Other {
-	return r.ApplicationProblemJSONDefault
 }
 
 // GetBody returns the raw response body bytes
@@ -11396,11 +17334,6 @@ type CreateSnapshotResponse202Headers struct {
 	Location string
 }
 
-// CreateSnapshotResponse503Headers the declared response headers of an HTTP 503 response for CreateSnapshot
-type CreateSnapshotResponse503Headers struct {
-	RetryAfter int
-}
-
 type CreateSnapshotResponse struct {
 	Body         []byte
 	HTTPResponse *http.Response
@@ -11408,26 +17341,8 @@ type CreateSnapshotResponse struct {
 	JSON201 *Snapshot
 	// JSON202 the response for an HTTP 202 `application/json` response
 	JSON202 *Unfinished
-	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
-	ApplicationProblemJSON400 *BadRequest
-	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
-	ApplicationProblemJSON404 *NotFound
-	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
-	ApplicationProblemJSON409 *Problem
-	// ApplicationProblemJSON412 the response for an HTTP 412 `application/problem+json` response
-	ApplicationProblemJSON412 *PreconditionFailed
-	// ApplicationProblemJSON422 the response for an HTTP 422 `application/problem+json` response
-	ApplicationProblemJSON422 *IdempotencyMismatch
-	// ApplicationProblemJSON429 the response for an HTTP 429 `application/problem+json` response
-	ApplicationProblemJSON429 *TooManyJobs
-	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
-	ApplicationProblemJSON503 *Unavailable
-	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
-	ApplicationProblemJSONDefault *Other
 	// Headers202 the parsed response headers for an HTTP 202 response
 	Headers202 *CreateSnapshotResponse202Headers
-	// Headers503 the parsed response headers for an HTTP 503 response
-	Headers503 *CreateSnapshotResponse503Headers
 }
 
 // GetJSON201 returns the response for an HTTP 201 `application/json` response
@@ -11438,46 +17353,6 @@ func (r CreateSnapshotResponse) GetJSON201() *Snapshot {
 // GetJSON202 returns the response for an HTTP 202 `application/json` response
 func (r CreateSnapshotResponse) GetJSON202() *Unfinished {
 	return r.JSON202
-}
-
-// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
-func (r CreateSnapshotResponse) GetApplicationProblemJSON400() *BadRequest {
-	return r.ApplicationProblemJSON400
-}
-
-// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
-func (r CreateSnapshotResponse) GetApplicationProblemJSON404() *NotFound {
-	return r.ApplicationProblemJSON404
-}
-
-// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
-func (r CreateSnapshotResponse) GetApplicationProblemJSON409() *Problem {
-	return r.ApplicationProblemJSON409
-}
-
-// GetApplicationProblemJSON412 returns the response for an HTTP 412 `application/problem+json` response
-func (r CreateSnapshotResponse) GetApplicationProblemJSON412() *PreconditionFailed {
-	return r.ApplicationProblemJSON412
-}
-
-// GetApplicationProblemJSON422 returns the response for an HTTP 422 `application/problem+json` response
-func (r CreateSnapshotResponse) GetApplicationProblemJSON422() *IdempotencyMismatch {
-	return r.ApplicationProblemJSON422
-}
-
-// GetApplicationProblemJSON429 returns the response for an HTTP 429 `application/problem+json` response
-func (r CreateSnapshotResponse) GetApplicationProblemJSON429() *TooManyJobs {
-	return r.ApplicationProblemJSON429
-}
-
-// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
-func (r CreateSnapshotResponse) GetApplicationProblemJSON503() *Unavailable {
-	return r.ApplicationProblemJSON503
-}
-
-// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
-func (r CreateSnapshotResponse) GetApplicationProblemJSONDefault() *Other {
-	return r.ApplicationProblemJSONDefault
 }
 
 // GetBody returns the raw response body bytes
@@ -11514,81 +17389,18 @@ type DeleteSnapshotResponse202Headers struct {
 	Location string
 }
 
-// DeleteSnapshotResponse503Headers the declared response headers of an HTTP 503 response for DeleteSnapshot
-type DeleteSnapshotResponse503Headers struct {
-	RetryAfter int
-}
-
 type DeleteSnapshotResponse struct {
 	Body         []byte
 	HTTPResponse *http.Response
 	// JSON202 the response for an HTTP 202 `application/json` response
 	JSON202 *Unfinished
-	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
-	ApplicationProblemJSON400 *BadRequest
-	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
-	ApplicationProblemJSON404 *NotFound
-	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
-	ApplicationProblemJSON409 *Problem
-	// ApplicationProblemJSON412 the response for an HTTP 412 `application/problem+json` response
-	ApplicationProblemJSON412 *PreconditionFailed
-	// ApplicationProblemJSON422 the response for an HTTP 422 `application/problem+json` response
-	ApplicationProblemJSON422 *IdempotencyMismatch
-	// ApplicationProblemJSON429 the response for an HTTP 429 `application/problem+json` response
-	ApplicationProblemJSON429 *TooManyJobs
-	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
-	ApplicationProblemJSON503 *Unavailable
-	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
-	ApplicationProblemJSONDefault *Other
 	// Headers202 the parsed response headers for an HTTP 202 response
 	Headers202 *DeleteSnapshotResponse202Headers
-	// Headers503 the parsed response headers for an HTTP 503 response
-	Headers503 *DeleteSnapshotResponse503Headers
 }
 
 // GetJSON202 returns the response for an HTTP 202 `application/json` response
 func (r DeleteSnapshotResponse) GetJSON202() *Unfinished {
 	return r.JSON202
-}
-
-// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
-func (r DeleteSnapshotResponse) GetApplicationProblemJSON400() *BadRequest {
-	return r.ApplicationProblemJSON400
-}
-
-// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
-func (r DeleteSnapshotResponse) GetApplicationProblemJSON404() *NotFound {
-	return r.ApplicationProblemJSON404
-}
-
-// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
-func (r DeleteSnapshotResponse) GetApplicationProblemJSON409() *Problem {
-	return r.ApplicationProblemJSON409
-}
-
-// GetApplicationProblemJSON412 returns the response for an HTTP 412 `application/problem+json` response
-func (r DeleteSnapshotResponse) GetApplicationProblemJSON412() *PreconditionFailed {
-	return r.ApplicationProblemJSON412
-}
-
-// GetApplicationProblemJSON422 returns the response for an HTTP 422 `application/problem+json` response
-func (r DeleteSnapshotResponse) GetApplicationProblemJSON422() *IdempotencyMismatch {
-	return r.ApplicationProblemJSON422
-}
-
-// GetApplicationProblemJSON429 returns the response for an HTTP 429 `application/problem+json` response
-func (r DeleteSnapshotResponse) GetApplicationProblemJSON429() *TooManyJobs {
-	return r.ApplicationProblemJSON429
-}
-
-// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
-func (r DeleteSnapshotResponse) GetApplicationProblemJSON503() *Unavailable {
-	return r.ApplicationProblemJSON503
-}
-
-// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
-func (r DeleteSnapshotResponse) GetApplicationProblemJSONDefault() *Other {
-	return r.ApplicationProblemJSONDefault
 }
 
 // GetBody returns the raw response body bytes
@@ -11620,58 +17432,91 @@ func (r DeleteSnapshotResponse) ContentType() string {
 	return ""
 }
 
-// MoveVolumeStoreResponse503Headers the declared response headers of an HTTP 503 response for MoveVolumeStore
-type MoveVolumeStoreResponse503Headers struct {
-	RetryAfter int
+type GetSnapshotResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *Snapshot
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r GetSnapshotResponse) GetJSON200() *Snapshot {
+	return r.JSON200
+}
+
+// GetBody returns the raw response body bytes
+func (r GetSnapshotResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r GetSnapshotResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r GetSnapshotResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r GetSnapshotResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+type ListSnapshotChangesResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *ExtentList
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r ListSnapshotChangesResponse) GetJSON200() *ExtentList {
+	return r.JSON200
+}
+
+// GetBody returns the raw response body bytes
+func (r ListSnapshotChangesResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r ListSnapshotChangesResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r ListSnapshotChangesResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r ListSnapshotChangesResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
 }
 
 type MoveVolumeStoreResponse struct {
 	Body         []byte
 	HTTPResponse *http.Response
-	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
-	ApplicationProblemJSON400 *Problem
-	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
-	ApplicationProblemJSON404 *NotFound
-	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
-	ApplicationProblemJSON409 *Problem
-	// ApplicationProblemJSON412 the response for an HTTP 412 `application/problem+json` response
-	ApplicationProblemJSON412 *PreconditionFailed
-	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
-	ApplicationProblemJSON503 *Unavailable
-	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
-	ApplicationProblemJSONDefault *Other
-	// Headers503 the parsed response headers for an HTTP 503 response
-	Headers503 *MoveVolumeStoreResponse503Headers
-}
-
-// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
-func (r MoveVolumeStoreResponse) GetApplicationProblemJSON400() *Problem {
-	return r.ApplicationProblemJSON400
-}
-
-// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
-func (r MoveVolumeStoreResponse) GetApplicationProblemJSON404() *NotFound {
-	return r.ApplicationProblemJSON404
-}
-
-// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
-func (r MoveVolumeStoreResponse) GetApplicationProblemJSON409() *Problem {
-	return r.ApplicationProblemJSON409
-}
-
-// GetApplicationProblemJSON412 returns the response for an HTTP 412 `application/problem+json` response
-func (r MoveVolumeStoreResponse) GetApplicationProblemJSON412() *PreconditionFailed {
-	return r.ApplicationProblemJSON412
-}
-
-// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
-func (r MoveVolumeStoreResponse) GetApplicationProblemJSON503() *Unavailable {
-	return r.ApplicationProblemJSON503
-}
-
-// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
-func (r MoveVolumeStoreResponse) GetApplicationProblemJSONDefault() *Other {
-	return r.ApplicationProblemJSONDefault
 }
 
 // GetBody returns the raw response body bytes
@@ -11806,6 +17651,51 @@ func (c *ClientWithResponses) RegisterDaemonWithResponse(ctx context.Context, da
 	return ParseRegisterDaemonResponse(rsp)
 }
 
+// ForgetDiskWithResponse Remove a former store disk from the cluster's list
+//
+// No volume may have a copy on the disk, and its daemon must no longer offer it. No file is deleted.
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with DELETE /v1/daemons/{daemon_id}/disks/{number} (the `ForgetDisk` operationId).
+func (c *ClientWithResponses) ForgetDiskWithResponse(ctx context.Context, daemonID DaemonRef, number DiskNumber, reqEditors ...RequestEditorFn) (*ForgetDiskResponse, error) {
+	rsp, err := c.ForgetDisk(ctx, daemonID, number, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseForgetDiskResponse(rsp)
+}
+
+// DrainDiskWithBodyWithResponse Begin or end the drain of one store disk
+//
+// A draining disk gets no new copies, and its copies move to other disks. The drain also ends when the disk is replaced.
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PUT /v1/daemons/{daemon_id}/disks/{number} (the `DrainDisk` operationId).
+func (c *ClientWithResponses) DrainDiskWithBodyWithResponse(ctx context.Context, daemonID DaemonRef, number DiskNumber, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*DrainDiskResponse, error) {
+	rsp, err := c.DrainDiskWithBody(ctx, daemonID, number, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseDrainDiskResponse(rsp)
+}
+
+// DrainDiskWithResponse Begin or end the drain of one store disk
+//
+// A draining disk gets no new copies, and its copies move to other disks. The drain also ends when the disk is replaced.
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PUT /v1/daemons/{daemon_id}/disks/{number} (the `DrainDisk` operationId).
+func (c *ClientWithResponses) DrainDiskWithResponse(ctx context.Context, daemonID DaemonRef, number DiskNumber, body DrainDiskJSONRequestBody, reqEditors ...RequestEditorFn) (*DrainDiskResponse, error) {
+	rsp, err := c.DrainDisk(ctx, daemonID, number, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseDrainDiskResponse(rsp)
+}
+
 // DrainDaemonWithResponse Drain a daemon, which moves its replicas to other daemons and places no new replicas on it
 //
 // The daemon stays in this state until it is undrained. Tasks move its replicas one by one, within the limits, and the volumes' gateways move
@@ -11853,6 +17743,85 @@ func (c *ClientWithResponses) HeartbeatDaemonWithResponse(ctx context.Context, d
 		return nil, err
 	}
 	return ParseHeartbeatDaemonResponse(rsp)
+}
+
+// EndMaintenanceWithResponse End the maintenance of a daemon
+//
+// If the daemon has been down for the grace time, rebuilds start at once. Gateways don't move back. Without a maintenance, nothing changes.
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with DELETE /v1/daemons/{daemon_id}/maintenance (the `EndMaintenance` operationId).
+func (c *ClientWithResponses) EndMaintenanceWithResponse(ctx context.Context, daemonID DaemonRef, reqEditors ...RequestEditorFn) (*EndMaintenanceResponse, error) {
+	rsp, err := c.EndMaintenance(ctx, daemonID, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseEndMaintenanceResponse(rsp)
+}
+
+// BeginMaintenanceWithBodyWithResponse Put a daemon into maintenance for a limited time
+//
+// The gateways of published volumes move to other agents. The daemon keeps its replicas and copies, and gets new ones only if
+// no other daemon can take them. While it is down, they are not rebuilt, unless their log or volume loses another replica or copy.
+// The maintenance ends by itself. A repeated request sets a new end.
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PUT /v1/daemons/{daemon_id}/maintenance (the `BeginMaintenance` operationId).
+func (c *ClientWithResponses) BeginMaintenanceWithBodyWithResponse(ctx context.Context, daemonID DaemonRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*BeginMaintenanceResponse, error) {
+	rsp, err := c.BeginMaintenanceWithBody(ctx, daemonID, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseBeginMaintenanceResponse(rsp)
+}
+
+// BeginMaintenanceWithResponse Put a daemon into maintenance for a limited time
+//
+// The gateways of published volumes move to other agents. The daemon keeps its replicas and copies, and gets new ones only if
+// no other daemon can take them. While it is down, they are not rebuilt, unless their log or volume loses another replica or copy.
+// The maintenance ends by itself. A repeated request sets a new end.
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PUT /v1/daemons/{daemon_id}/maintenance (the `BeginMaintenance` operationId).
+func (c *ClientWithResponses) BeginMaintenanceWithResponse(ctx context.Context, daemonID DaemonRef, body BeginMaintenanceJSONRequestBody, reqEditors ...RequestEditorFn) (*BeginMaintenanceResponse, error) {
+	rsp, err := c.BeginMaintenance(ctx, daemonID, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseBeginMaintenanceResponse(rsp)
+}
+
+// AnnounceProxyWithBodyWithResponse Announce an NBD proxy, and get the published volumes
+//
+// An agent with `--nbd-listen` keeps such a request open. The announcement ends with the daemon's lease.
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PUT /v1/daemons/{daemon_id}/proxy (the `AnnounceProxy` operationId).
+func (c *ClientWithResponses) AnnounceProxyWithBodyWithResponse(ctx context.Context, daemonID DaemonRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*AnnounceProxyResponse, error) {
+	rsp, err := c.AnnounceProxyWithBody(ctx, daemonID, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseAnnounceProxyResponse(rsp)
+}
+
+// AnnounceProxyWithResponse Announce an NBD proxy, and get the published volumes
+//
+// An agent with `--nbd-listen` keeps such a request open. The announcement ends with the daemon's lease.
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PUT /v1/daemons/{daemon_id}/proxy (the `AnnounceProxy` operationId).
+func (c *ClientWithResponses) AnnounceProxyWithResponse(ctx context.Context, daemonID DaemonRef, body AnnounceProxyJSONRequestBody, reqEditors ...RequestEditorFn) (*AnnounceProxyResponse, error) {
+	rsp, err := c.AnnounceProxy(ctx, daemonID, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseAnnounceProxyResponse(rsp)
 }
 
 // ReportStoreWithBodyWithResponse Report the disk that a daemon offers for copies of volumes
@@ -11918,6 +17887,52 @@ func (c *ClientWithResponses) UndrainDaemonWithResponse(ctx context.Context, dae
 	return ParseUndrainDaemonResponse(rsp)
 }
 
+// ListDestinationsWithResponse List the destinations of notifications, and the silences
+//
+// A destination is a file on the API servers' hosts, which `graven notify add` writes. The API neither takes nor
+// returns its secrets.
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with GET /v1/destinations (the `ListDestinations` operationId).
+func (c *ClientWithResponses) ListDestinationsWithResponse(ctx context.Context, reqEditors ...RequestEditorFn) (*ListDestinationsResponse, error) {
+	rsp, err := c.ListDestinations(ctx, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseListDestinationsResponse(rsp)
+}
+
+// ForgetDestinationWithResponse Forget a destination that no API server has
+//
+// This ends its alarm, and drops its waiting messages. A destination whose file a server has appears again.
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with DELETE /v1/destinations/{destination} (the `ForgetDestination` operationId).
+func (c *ClientWithResponses) ForgetDestinationWithResponse(ctx context.Context, destination PolicyName, reqEditors ...RequestEditorFn) (*ForgetDestinationResponse, error) {
+	rsp, err := c.ForgetDestination(ctx, destination, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseForgetDestinationResponse(rsp)
+}
+
+// TestDestinationWithResponse Send a test message
+//
+// The API server that gets the request sends the message, and waits for up to 8 s. Silences don't apply.
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/destinations/{destination}/test (the `TestDestination` operationId).
+func (c *ClientWithResponses) TestDestinationWithResponse(ctx context.Context, destination PolicyName, reqEditors ...RequestEditorFn) (*TestDestinationResponse, error) {
+	rsp, err := c.TestDestination(ctx, destination, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseTestDestinationResponse(rsp)
+}
+
 // GetEventsWithResponse Follow changes as server-sent events
 //
 // Each event has its kind in the `event:` line, an `Event` object in the `data:` line, and in the `id:` line the
@@ -11962,6 +17977,163 @@ func (c *ClientWithResponses) GetHistoryWithResponse(ctx context.Context, params
 		return nil, err
 	}
 	return ParseGetHistoryResponse(rsp)
+}
+
+// ClaimJobWithBodyWithResponse Wait for a job, and become its owner
+//
+// Agents and gateways keep such a request open. The owner renews its claim with reports, and sends the header
+// `Graven-Job: JOB_ID.CLAIM_ID` with every other request that it makes for the job. With that header the owner passes the
+// job's lock, and an agent has the rights of the job's creator on the job's volumes. After the claim has ended, such a
+// request is refused with 409 `job-lost`.
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/job-claims (the `ClaimJob` operationId).
+func (c *ClientWithResponses) ClaimJobWithBodyWithResponse(ctx context.Context, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*ClaimJobResponse, error) {
+	rsp, err := c.ClaimJobWithBody(ctx, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseClaimJobResponse(rsp)
+}
+
+// ClaimJobWithResponse Wait for a job, and become its owner
+//
+// Agents and gateways keep such a request open. The owner renews its claim with reports, and sends the header
+// `Graven-Job: JOB_ID.CLAIM_ID` with every other request that it makes for the job. With that header the owner passes the
+// job's lock, and an agent has the rights of the job's creator on the job's volumes. After the claim has ended, such a
+// request is refused with 409 `job-lost`.
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/job-claims (the `ClaimJob` operationId).
+func (c *ClientWithResponses) ClaimJobWithResponse(ctx context.Context, body ClaimJobJSONRequestBody, reqEditors ...RequestEditorFn) (*ClaimJobResponse, error) {
+	rsp, err := c.ClaimJob(ctx, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseClaimJobResponse(rsp)
+}
+
+// ListJobsWithResponse List jobs, the newest first
+//
+// A job that has ended is listed for at least a day, unless 10,000 newer jobs have ended.
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with GET /v1/jobs (the `ListJobs` operationId).
+func (c *ClientWithResponses) ListJobsWithResponse(ctx context.Context, params *ListJobsParams, reqEditors ...RequestEditorFn) (*ListJobsResponse, error) {
+	rsp, err := c.ListJobs(ctx, params, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseListJobsResponse(rsp)
+}
+
+// CreateJobWithBodyWithResponse Create, snapshot, clone, resize, roll back, flatten, move, check or delete a volume
+//
+// The server checks the caller's rights and records the job. The job then outlives the client, the server and its owner.
+// The server waits for the job's end for 5 seconds, or as long as `Prefer` says. If the job fails in that time, the answer
+// is the job's problem, with `job_id`.
+//
+// The jobs of a volume run in the order of their arrival, with one `flatten`, `move` or `check` beside them. `JobRequest`
+// says which kinds are exclusive: they are refused while the volume has a
+// gateway, a guest or another job, and no gateway can open the volume until they have ended.
+//
+// `If-Match` takes the volume's `ETag`. Send it with an exclusive job: a restore of etcd forgets idempotency keys, but
+// changes all ETags, so a repeated request can't destroy later writes.
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/jobs (the `CreateJob` operationId).
+func (c *ClientWithResponses) CreateJobWithBodyWithResponse(ctx context.Context, params *CreateJobParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*CreateJobResponse, error) {
+	rsp, err := c.CreateJobWithBody(ctx, params, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseCreateJobResponse(rsp)
+}
+
+// CreateJobWithResponse Create, snapshot, clone, resize, roll back, flatten, move, check or delete a volume
+//
+// The server checks the caller's rights and records the job. The job then outlives the client, the server and its owner.
+// The server waits for the job's end for 5 seconds, or as long as `Prefer` says. If the job fails in that time, the answer
+// is the job's problem, with `job_id`.
+//
+// The jobs of a volume run in the order of their arrival, with one `flatten`, `move` or `check` beside them. `JobRequest`
+// says which kinds are exclusive: they are refused while the volume has a
+// gateway, a guest or another job, and no gateway can open the volume until they have ended.
+//
+// `If-Match` takes the volume's `ETag`. Send it with an exclusive job: a restore of etcd forgets idempotency keys, but
+// changes all ETags, so a repeated request can't destroy later writes.
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/jobs (the `CreateJob` operationId).
+func (c *ClientWithResponses) CreateJobWithResponse(ctx context.Context, params *CreateJobParams, body CreateJobJSONRequestBody, reqEditors ...RequestEditorFn) (*CreateJobResponse, error) {
+	rsp, err := c.CreateJob(ctx, params, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseCreateJobResponse(rsp)
+}
+
+// CancelJobWithResponse Cancel or abandon a job
+//
+// A job that no owner has begun is cancelled at once. The owner of a stoppable job (see `JobRequest`) is told to stop, and the job is
+// cancelled when the owner has stopped. Any other job that has begun may have changed the volume, and can only be abandoned.
+// The job's creator, the volume's owners and admins may call this.
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with DELETE /v1/jobs/{job_id} (the `CancelJob` operationId).
+func (c *ClientWithResponses) CancelJobWithResponse(ctx context.Context, jobID JobRef, params *CancelJobParams, reqEditors ...RequestEditorFn) (*CancelJobResponse, error) {
+	rsp, err := c.CancelJob(ctx, jobID, params, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseCancelJobResponse(rsp)
+}
+
+// GetJobWithResponse Get a job, or wait for its end
+//
+// With `Prefer`, the server waits for the job's end. A job that has failed is answered with 200, and has a `problem`.
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with GET /v1/jobs/{job_id} (the `GetJob` operationId).
+func (c *ClientWithResponses) GetJobWithResponse(ctx context.Context, jobID JobRef, params *GetJobParams, reqEditors ...RequestEditorFn) (*GetJobResponse, error) {
+	rsp, err := c.GetJob(ctx, jobID, params, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseGetJobResponse(rsp)
+}
+
+// ReportJobWithBodyWithResponse Renew the claim on a job, and report the job's progress or its end
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/jobs/{job_id}/report (the `ReportJob` operationId).
+func (c *ClientWithResponses) ReportJobWithBodyWithResponse(ctx context.Context, jobID JobRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*ReportJobResponse, error) {
+	rsp, err := c.ReportJobWithBody(ctx, jobID, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseReportJobResponse(rsp)
+}
+
+// ReportJobWithResponse Renew the claim on a job, and report the job's progress or its end
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/jobs/{job_id}/report (the `ReportJob` operationId).
+func (c *ClientWithResponses) ReportJobWithResponse(ctx context.Context, jobID JobRef, body ReportJobJSONRequestBody, reqEditors ...RequestEditorFn) (*ReportJobResponse, error) {
+	rsp, err := c.ReportJob(ctx, jobID, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseReportJobResponse(rsp)
 }
 
 // ListJournalWithResponse List the journal's entries, the newest first
@@ -12376,6 +18548,21 @@ func (c *ClientWithResponses) ChangeReplicasWithResponse(ctx context.Context, lo
 	return ParseChangeReplicasResponse(rsp)
 }
 
+// ListMasterKeysWithResponse List the master keys, and the volumes that need them
+//
+// The list has the keys in this server's folder, and all keys that volumes need. The server tries each of these.
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with GET /v1/master-keys (the `ListMasterKeys` operationId).
+func (c *ClientWithResponses) ListMasterKeysWithResponse(ctx context.Context, reqEditors ...RequestEditorFn) (*ListMasterKeysResponse, error) {
+	rsp, err := c.ListMasterKeys(ctx, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseListMasterKeysResponse(rsp)
+}
+
 // ListOperatorsWithResponse List the control plane's tasks, ordered by ID
 //
 // Lists the tasks that run, those that ended within the last hours, and of the planned ones those that are next.
@@ -12505,6 +18692,227 @@ func (c *ClientWithResponses) GetPlacementWithResponse(ctx context.Context, para
 	return ParseGetPlacementResponse(rsp)
 }
 
+// ListPoliciesWithResponse List the policies for snapshots and backups
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with GET /v1/policies (the `ListPolicies` operationId).
+func (c *ClientWithResponses) ListPoliciesWithResponse(ctx context.Context, reqEditors ...RequestEditorFn) (*ListPoliciesResponse, error) {
+	rsp, err := c.ListPolicies(ctx, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseListPoliciesResponse(rsp)
+}
+
+// DeletePolicyWithResponse Delete a policy
+//
+// Its snapshots and backups stay.
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with DELETE /v1/policies/{policy} (the `DeletePolicy` operationId).
+func (c *ClientWithResponses) DeletePolicyWithResponse(ctx context.Context, policy PolicyName, reqEditors ...RequestEditorFn) (*DeletePolicyResponse, error) {
+	rsp, err := c.DeletePolicy(ctx, policy, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseDeletePolicyResponse(rsp)
+}
+
+// GetPolicyWithResponse Get a policy
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with GET /v1/policies/{policy} (the `GetPolicy` operationId).
+func (c *ClientWithResponses) GetPolicyWithResponse(ctx context.Context, policy PolicyName, reqEditors ...RequestEditorFn) (*GetPolicyResponse, error) {
+	rsp, err := c.GetPolicy(ctx, policy, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseGetPolicyResponse(rsp)
+}
+
+// SetPolicyWithBodyWithResponse Create or replace a policy
+//
+// The policy takes a snapshot of each of its volumes once in each interval, and backs it up if it names a
+// target. It deletes its own snapshots and backups that no count keeps, so a lower count takes effect at once.
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PUT /v1/policies/{policy} (the `SetPolicy` operationId).
+func (c *ClientWithResponses) SetPolicyWithBodyWithResponse(ctx context.Context, policy PolicyName, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*SetPolicyResponse, error) {
+	rsp, err := c.SetPolicyWithBody(ctx, policy, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseSetPolicyResponse(rsp)
+}
+
+// SetPolicyWithResponse Create or replace a policy
+//
+// The policy takes a snapshot of each of its volumes once in each interval, and backs it up if it names a
+// target. It deletes its own snapshots and backups that no count keeps, so a lower count takes effect at once.
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PUT /v1/policies/{policy} (the `SetPolicy` operationId).
+func (c *ClientWithResponses) SetPolicyWithResponse(ctx context.Context, policy PolicyName, body SetPolicyJSONRequestBody, reqEditors ...RequestEditorFn) (*SetPolicyResponse, error) {
+	rsp, err := c.SetPolicy(ctx, policy, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseSetPolicyResponse(rsp)
+}
+
+// ListQuotasWithResponse List the quotas and their use, ordered by kind and name
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with GET /v1/quotas (the `ListQuotas` operationId).
+func (c *ClientWithResponses) ListQuotasWithResponse(ctx context.Context, reqEditors ...RequestEditorFn) (*ListQuotasResponse, error) {
+	rsp, err := c.ListQuotas(ctx, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseListQuotasResponse(rsp)
+}
+
+// DeleteQuotaWithResponse Remove a quota
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with DELETE /v1/quotas/{kind}/{name} (the `DeleteQuota` operationId).
+func (c *ClientWithResponses) DeleteQuotaWithResponse(ctx context.Context, kind QuotaKind, name string, reqEditors ...RequestEditorFn) (*DeleteQuotaResponse, error) {
+	rsp, err := c.DeleteQuota(ctx, kind, name, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseDeleteQuotaResponse(rsp)
+}
+
+// GetQuotaWithResponse Get a quota and its use
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with GET /v1/quotas/{kind}/{name} (the `GetQuota` operationId).
+func (c *ClientWithResponses) GetQuotaWithResponse(ctx context.Context, kind QuotaKind, name string, reqEditors ...RequestEditorFn) (*GetQuotaResponse, error) {
+	rsp, err := c.GetQuota(ctx, kind, name, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseGetQuotaResponse(rsp)
+}
+
+// SetQuotaWithBodyWithResponse Create or replace the quota of an owner or a group
+//
+// A quota refuses to create, grow or give away a volume beyond it, with `quota-exceeded`. It refuses no write,
+// snapshot, rollback or adoption. A quota below the present use is accepted, and is `exceeded`.
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PUT /v1/quotas/{kind}/{name} (the `SetQuota` operationId).
+func (c *ClientWithResponses) SetQuotaWithBodyWithResponse(ctx context.Context, kind QuotaKind, name string, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*SetQuotaResponse, error) {
+	rsp, err := c.SetQuotaWithBody(ctx, kind, name, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseSetQuotaResponse(rsp)
+}
+
+// SetQuotaWithResponse Create or replace the quota of an owner or a group
+//
+// A quota refuses to create, grow or give away a volume beyond it, with `quota-exceeded`. It refuses no write,
+// snapshot, rollback or adoption. A quota below the present use is accepted, and is `exceeded`.
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PUT /v1/quotas/{kind}/{name} (the `SetQuota` operationId).
+func (c *ClientWithResponses) SetQuotaWithResponse(ctx context.Context, kind QuotaKind, name string, body SetQuotaJSONRequestBody, reqEditors ...RequestEditorFn) (*SetQuotaResponse, error) {
+	rsp, err := c.SetQuota(ctx, kind, name, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseSetQuotaResponse(rsp)
+}
+
+// PlanRecoveryWithResponse Plan a restore, or a switch of sites
+//
+// The plan gives each volume a verdict with its reason, and each group one moment. It changes nothing: post the
+// [jobs](#operation/createJob) for the verdicts with the state `planned`. The commands `graven backup restore`,
+// `graven backup follow`, `graven volume promote` and `graven volume demote` follow the same plan.
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with GET /v1/recovery-plan (the `PlanRecovery` operationId).
+func (c *ClientWithResponses) PlanRecoveryWithResponse(ctx context.Context, params *PlanRecoveryParams, reqEditors ...RequestEditorFn) (*PlanRecoveryResponse, error) {
+	rsp, err := c.PlanRecovery(ctx, params, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParsePlanRecoveryResponse(rsp)
+}
+
+// EndSilenceWithResponse End a silence
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with DELETE /v1/silences/{kind} (the `EndSilence` operationId).
+func (c *ClientWithResponses) EndSilenceWithResponse(ctx context.Context, kind string, reqEditors ...RequestEditorFn) (*EndSilenceResponse, error) {
+	rsp, err := c.EndSilence(ctx, kind, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseEndSilenceResponse(rsp)
+}
+
+// BeginSilenceWithBodyWithResponse Withhold notifications for a limited time
+//
+// An incident that still lasts when the silence ends is told then. The ends of incidents that were told are sent
+// all the same, and heartbeats go on. A repeated request sets a new end.
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PUT /v1/silences/{kind} (the `BeginSilence` operationId).
+func (c *ClientWithResponses) BeginSilenceWithBodyWithResponse(ctx context.Context, kind string, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*BeginSilenceResponse, error) {
+	rsp, err := c.BeginSilenceWithBody(ctx, kind, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseBeginSilenceResponse(rsp)
+}
+
+// BeginSilenceWithResponse Withhold notifications for a limited time
+//
+// An incident that still lasts when the silence ends is told then. The ends of incidents that were told are sent
+// all the same, and heartbeats go on. A repeated request sets a new end.
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PUT /v1/silences/{kind} (the `BeginSilence` operationId).
+func (c *ClientWithResponses) BeginSilenceWithResponse(ctx context.Context, kind string, body BeginSilenceJSONRequestBody, reqEditors ...RequestEditorFn) (*BeginSilenceResponse, error) {
+	rsp, err := c.BeginSilence(ctx, kind, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseBeginSilenceResponse(rsp)
+}
+
+// GetSpaceWithResponse Sum up the space on the cluster's own disks
+//
+// The figures follow the daemons' reports, which are up to 30 seconds old. The list of daemons has each disk.
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with GET /v1/space (the `GetSpace` operationId).
+func (c *ClientWithResponses) GetSpaceWithResponse(ctx context.Context, reqEditors ...RequestEditorFn) (*GetSpaceResponse, error) {
+	rsp, err := c.GetSpace(ctx, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseGetSpaceResponse(rsp)
+}
+
 // GetStatusWithResponse Show a summary of the cluster and its alarms
 //
 // Returns a wrapper object for the known response body format(s).
@@ -12516,6 +18924,69 @@ func (c *ClientWithResponses) GetStatusWithResponse(ctx context.Context, reqEdit
 		return nil, err
 	}
 	return ParseGetStatusResponse(rsp)
+}
+
+// ListTargetsWithResponse List the backup targets
+//
+// A target is a file on the agents' hosts. The cluster knows only its name.
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with GET /v1/targets (the `ListTargets` operationId).
+func (c *ClientWithResponses) ListTargetsWithResponse(ctx context.Context, reqEditors ...RequestEditorFn) (*ListTargetsResponse, error) {
+	rsp, err := c.ListTargets(ctx, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseListTargetsResponse(rsp)
+}
+
+// ListBackupsWithResponse List the backups in a target
+//
+// An agent that has the target's file reads the list, so it includes deleted volumes and those of other
+// clusters. A client gets the backups of the volumes that it owned at the time, and an admin gets all.
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with GET /v1/targets/{target}/backups (the `ListBackups` operationId).
+func (c *ClientWithResponses) ListBackupsWithResponse(ctx context.Context, target PolicyName, params *ListBackupsParams, reqEditors ...RequestEditorFn) (*ListBackupsResponse, error) {
+	rsp, err := c.ListBackups(ctx, target, params, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseListBackupsResponse(rsp)
+}
+
+// ClaimTransferWithBodyWithResponse Wait for a download or an upload, or accept one
+//
+// Agents and gateways keep such a request open. The answer offers a transfer. The caller then listens on a port, and repeats
+// the request with `accept`. The first caller gets the transfer: the server that has the client's request connects to that port.
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/transfer-claims (the `ClaimTransfer` operationId).
+func (c *ClientWithResponses) ClaimTransferWithBodyWithResponse(ctx context.Context, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*ClaimTransferResponse, error) {
+	rsp, err := c.ClaimTransferWithBody(ctx, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseClaimTransferResponse(rsp)
+}
+
+// ClaimTransferWithResponse Wait for a download or an upload, or accept one
+//
+// Agents and gateways keep such a request open. The answer offers a transfer. The caller then listens on a port, and repeats
+// the request with `accept`. The first caller gets the transfer: the server that has the client's request connects to that port.
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/transfer-claims (the `ClaimTransfer` operationId).
+func (c *ClientWithResponses) ClaimTransferWithResponse(ctx context.Context, body ClaimTransferJSONRequestBody, reqEditors ...RequestEditorFn) (*ClaimTransferResponse, error) {
+	rsp, err := c.ClaimTransfer(ctx, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseClaimTransferResponse(rsp)
 }
 
 // ListVolumesWithResponse List the volumes, ordered by name or by another column
@@ -12606,6 +19077,40 @@ func (c *ClientWithResponses) GetVolumeWithResponse(ctx context.Context, volume 
 	return ParseGetVolumeResponse(rsp)
 }
 
+// UpdateVolumeWithBodyWithResponse Change a volume's name, size, limits, policies, copies or owner
+//
+// The server changes all settings in one transaction, or none. Growth is a job: the server checks the settings, lets the
+// disk grow, and then changes the settings. After a 202, the settings have changed, and only the job can still fail.
+// The body may also be declared as `application/merge-patch+json`.
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PATCH /v1/volumes/{volume} (the `UpdateVolume` operationId).
+func (c *ClientWithResponses) UpdateVolumeWithBodyWithResponse(ctx context.Context, volume VolumeRef, params *UpdateVolumeParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*UpdateVolumeResponse, error) {
+	rsp, err := c.UpdateVolumeWithBody(ctx, volume, params, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseUpdateVolumeResponse(rsp)
+}
+
+// UpdateVolumeWithResponse Change a volume's name, size, limits, policies, copies or owner
+//
+// The server changes all settings in one transaction, or none. Growth is a job: the server checks the settings, lets the
+// disk grow, and then changes the settings. After a 202, the settings have changed, and only the job can still fail.
+// The body may also be declared as `application/merge-patch+json`.
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PATCH /v1/volumes/{volume} (the `UpdateVolume` operationId).
+func (c *ClientWithResponses) UpdateVolumeWithResponse(ctx context.Context, volume VolumeRef, params *UpdateVolumeParams, body UpdateVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*UpdateVolumeResponse, error) {
+	rsp, err := c.UpdateVolume(ctx, volume, params, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseUpdateVolumeResponse(rsp)
+}
+
 // VolumeArrivedWithBodyWithResponse Report that a volume has been copied completely to its new store
 //
 // The volume's gateway sends this request when all objects are in the last store in `stores`. The other store is added to `former_stores`. The
@@ -12636,6 +19141,67 @@ func (c *ClientWithResponses) VolumeArrivedWithResponse(ctx context.Context, vol
 		return nil, err
 	}
 	return ParseVolumeArrivedResponse(rsp)
+}
+
+// ListVolumeBackupsWithResponse List the backups of a volume
+//
+// Agents read the targets in which the cluster knows backups of the volume, and those of its policies. For a deleted
+// volume, [ask the target](#operation/listBackups).
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with GET /v1/volumes/{volume}/backups (the `ListVolumeBackups` operationId).
+func (c *ClientWithResponses) ListVolumeBackupsWithResponse(ctx context.Context, volume VolumeRef, params *ListVolumeBackupsParams, reqEditors ...RequestEditorFn) (*ListVolumeBackupsResponse, error) {
+	rsp, err := c.ListVolumeBackups(ctx, volume, params, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseListVolumeBackupsResponse(rsp)
+}
+
+// GetVolumeClientsWithResponse List the clients of a published volume
+//
+// The answer is read from etcd, so it is never out of date.
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with GET /v1/volumes/{volume}/clients (the `GetVolumeClients` operationId).
+func (c *ClientWithResponses) GetVolumeClientsWithResponse(ctx context.Context, volume VolumeRef, reqEditors ...RequestEditorFn) (*GetVolumeClientsResponse, error) {
+	rsp, err := c.GetVolumeClients(ctx, volume, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseGetVolumeClientsResponse(rsp)
+}
+
+// ChangeVolumeClientWithBodyWithResponse Evict, admit or name a client of a published volume
+//
+// The request succeeds when the gateway has confirmed the change. No request of a client that has lost the disk takes effect after that.
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/volumes/{volume}/clients (the `ChangeVolumeClient` operationId).
+func (c *ClientWithResponses) ChangeVolumeClientWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*ChangeVolumeClientResponse, error) {
+	rsp, err := c.ChangeVolumeClientWithBody(ctx, volume, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseChangeVolumeClientResponse(rsp)
+}
+
+// ChangeVolumeClientWithResponse Evict, admit or name a client of a published volume
+//
+// The request succeeds when the gateway has confirmed the change. No request of a client that has lost the disk takes effect after that.
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/volumes/{volume}/clients (the `ChangeVolumeClient` operationId).
+func (c *ClientWithResponses) ChangeVolumeClientWithResponse(ctx context.Context, volume VolumeRef, body ChangeVolumeClientJSONRequestBody, reqEditors ...RequestEditorFn) (*ChangeVolumeClientResponse, error) {
+	rsp, err := c.ChangeVolumeClient(ctx, volume, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseChangeVolumeClientResponse(rsp)
 }
 
 // ChangeCopiesWithBodyWithResponse Get access to a volume's copies on the cluster's own disks, and change their list
@@ -12674,6 +19240,138 @@ func (c *ClientWithResponses) ChangeCopiesWithResponse(ctx context.Context, volu
 		return nil, err
 	}
 	return ParseChangeCopiesResponse(rsp)
+}
+
+// MoveCopyWithBodyWithResponse Move a copy of a volume to another daemon's disk
+//
+// Starts a [task](#operation/getOperator) of the kind `move-copy`, also while tasks are paused. The old copy is removed when the new copy
+// is complete. While the task runs, a repeated request returns it.
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/volumes/{volume}/copies/move (the `MoveCopy` operationId).
+func (c *ClientWithResponses) MoveCopyWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*MoveCopyResponse, error) {
+	rsp, err := c.MoveCopyWithBody(ctx, volume, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseMoveCopyResponse(rsp)
+}
+
+// MoveCopyWithResponse Move a copy of a volume to another daemon's disk
+//
+// Starts a [task](#operation/getOperator) of the kind `move-copy`, also while tasks are paused. The old copy is removed when the new copy
+// is complete. While the task runs, a repeated request returns it.
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/volumes/{volume}/copies/move (the `MoveCopy` operationId).
+func (c *ClientWithResponses) MoveCopyWithResponse(ctx context.Context, volume VolumeRef, body MoveCopyJSONRequestBody, reqEditors ...RequestEditorFn) (*MoveCopyResponse, error) {
+	rsp, err := c.MoveCopy(ctx, volume, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseMoveCopyResponse(rsp)
+}
+
+// SetCopyPolicyWithBodyWithResponse Change how many copies a volume has, and whether they follow its gateway
+//
+// The volume's gateway, or an agent, adds or removes a copy in the background. The volume's origins and clones keep their numbers.
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PUT /v1/volumes/{volume}/copies/policy (the `SetCopyPolicy` operationId).
+func (c *ClientWithResponses) SetCopyPolicyWithBodyWithResponse(ctx context.Context, volume VolumeRef, params *SetCopyPolicyParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*SetCopyPolicyResponse, error) {
+	rsp, err := c.SetCopyPolicyWithBody(ctx, volume, params, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseSetCopyPolicyResponse(rsp)
+}
+
+// SetCopyPolicyWithResponse Change how many copies a volume has, and whether they follow its gateway
+//
+// The volume's gateway, or an agent, adds or removes a copy in the background. The volume's origins and clones keep their numbers.
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PUT /v1/volumes/{volume}/copies/policy (the `SetCopyPolicy` operationId).
+func (c *ClientWithResponses) SetCopyPolicyWithResponse(ctx context.Context, volume VolumeRef, params *SetCopyPolicyParams, body SetCopyPolicyJSONRequestBody, reqEditors ...RequestEditorFn) (*SetCopyPolicyResponse, error) {
+	rsp, err := c.SetCopyPolicy(ctx, volume, params, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseSetCopyPolicyResponse(rsp)
+}
+
+// VolumeFlattenedWithBodyWithResponse Report that a clone no longer shares objects, and release its origins
+//
+// The writer of the volume's log sends this request at the end of a flatten, after it has registered a checkpoint that names no
+// object of another volume. The volume is then no longer a clone. The request changes nothing for a volume that is not a clone.
+//
+// If the volume is the last clone of a deleted origin, the answer names that origin in `empty_origin`. The writer removes the origin's
+// objects from the folder or the bucket, and repeats the request with `emptied_origin`, until the answer names no origin.
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/volumes/{volume}/flattened (the `VolumeFlattened` operationId).
+func (c *ClientWithResponses) VolumeFlattenedWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*VolumeFlattenedResponse, error) {
+	rsp, err := c.VolumeFlattenedWithBody(ctx, volume, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseVolumeFlattenedResponse(rsp)
+}
+
+// VolumeFlattenedWithResponse Report that a clone no longer shares objects, and release its origins
+//
+// The writer of the volume's log sends this request at the end of a flatten, after it has registered a checkpoint that names no
+// object of another volume. The volume is then no longer a clone. The request changes nothing for a volume that is not a clone.
+//
+// If the volume is the last clone of a deleted origin, the answer names that origin in `empty_origin`. The writer removes the origin's
+// objects from the folder or the bucket, and repeats the request with `emptied_origin`, until the answer names no origin.
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/volumes/{volume}/flattened (the `VolumeFlattened` operationId).
+func (c *ClientWithResponses) VolumeFlattenedWithResponse(ctx context.Context, volume VolumeRef, body VolumeFlattenedJSONRequestBody, reqEditors ...RequestEditorFn) (*VolumeFlattenedResponse, error) {
+	rsp, err := c.VolumeFlattened(ctx, volume, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseVolumeFlattenedResponse(rsp)
+}
+
+// ReserveGrowthWithBodyWithResponse Reserve a larger size in the quotas of a volume's owner and groups
+//
+// A process that has the volume open asks before it grows the disk, as an import does. The size counts until the
+// process closes the volume. Jobs and `resizeVolume` need no such request.
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PUT /v1/volumes/{volume}/growth (the `ReserveGrowth` operationId).
+func (c *ClientWithResponses) ReserveGrowthWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*ReserveGrowthResponse, error) {
+	rsp, err := c.ReserveGrowthWithBody(ctx, volume, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseReserveGrowthResponse(rsp)
+}
+
+// ReserveGrowthWithResponse Reserve a larger size in the quotas of a volume's owner and groups
+//
+// A process that has the volume open asks before it grows the disk, as an import does. The size counts until the
+// process closes the volume. Jobs and `resizeVolume` need no such request.
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PUT /v1/volumes/{volume}/growth (the `ReserveGrowth` operationId).
+func (c *ClientWithResponses) ReserveGrowthWithResponse(ctx context.Context, volume VolumeRef, body ReserveGrowthJSONRequestBody, reqEditors ...RequestEditorFn) (*ReserveGrowthResponse, error) {
+	rsp, err := c.ReserveGrowth(ctx, volume, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseReserveGrowthResponse(rsp)
 }
 
 // GetVolumeHostsWithResponse Get a volume's list of hosts, or wait until it changes
@@ -12772,6 +19470,141 @@ func (c *ClientWithResponses) AnnounceGatewayWithResponse(ctx context.Context, v
 	return ParseAnnounceGatewayResponse(rsp)
 }
 
+// RecordVolumeKeysWithBodyWithResponse Record the wrapped keys of a volume's registered checkpoint
+//
+// The volume needs no other master key afterwards. A request with `plaintext` records only that.
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PUT /v1/volumes/{volume}/keys (the `RecordVolumeKeys` operationId).
+func (c *ClientWithResponses) RecordVolumeKeysWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*RecordVolumeKeysResponse, error) {
+	rsp, err := c.RecordVolumeKeysWithBody(ctx, volume, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseRecordVolumeKeysResponse(rsp)
+}
+
+// RecordVolumeKeysWithResponse Record the wrapped keys of a volume's registered checkpoint
+//
+// The volume needs no other master key afterwards. A request with `plaintext` records only that.
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PUT /v1/volumes/{volume}/keys (the `RecordVolumeKeys` operationId).
+func (c *ClientWithResponses) RecordVolumeKeysWithResponse(ctx context.Context, volume VolumeRef, body RecordVolumeKeysJSONRequestBody, reqEditors ...RequestEditorFn) (*RecordVolumeKeysResponse, error) {
+	rsp, err := c.RecordVolumeKeys(ctx, volume, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseRecordVolumeKeysResponse(rsp)
+}
+
+// RewrapVolumeKeysWithBodyWithResponse Wrap a volume's data keys with another master key
+//
+// A step of the job `rewrap`. The volume needs both master keys until `recordVolumeKeys`.
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/volumes/{volume}/keys/rewrap (the `RewrapVolumeKeys` operationId).
+func (c *ClientWithResponses) RewrapVolumeKeysWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*RewrapVolumeKeysResponse, error) {
+	rsp, err := c.RewrapVolumeKeysWithBody(ctx, volume, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseRewrapVolumeKeysResponse(rsp)
+}
+
+// RewrapVolumeKeysWithResponse Wrap a volume's data keys with another master key
+//
+// A step of the job `rewrap`. The volume needs both master keys until `recordVolumeKeys`.
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/volumes/{volume}/keys/rewrap (the `RewrapVolumeKeys` operationId).
+func (c *ClientWithResponses) RewrapVolumeKeysWithResponse(ctx context.Context, volume VolumeRef, body RewrapVolumeKeysJSONRequestBody, reqEditors ...RequestEditorFn) (*RewrapVolumeKeysResponse, error) {
+	rsp, err := c.RewrapVolumeKeys(ctx, volume, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseRewrapVolumeKeysResponse(rsp)
+}
+
+// UnwrapVolumeKeysWithBodyWithResponse Get the data keys of an encrypted volume
+//
+// Only for the volume's owners, and only over TLS or loopback.
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/volumes/{volume}/keys/unwrap (the `UnwrapVolumeKeys` operationId).
+func (c *ClientWithResponses) UnwrapVolumeKeysWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*UnwrapVolumeKeysResponse, error) {
+	rsp, err := c.UnwrapVolumeKeysWithBody(ctx, volume, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseUnwrapVolumeKeysResponse(rsp)
+}
+
+// UnwrapVolumeKeysWithResponse Get the data keys of an encrypted volume
+//
+// Only for the volume's owners, and only over TLS or loopback.
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/volumes/{volume}/keys/unwrap (the `UnwrapVolumeKeys` operationId).
+func (c *ClientWithResponses) UnwrapVolumeKeysWithResponse(ctx context.Context, volume VolumeRef, body UnwrapVolumeKeysJSONRequestBody, reqEditors ...RequestEditorFn) (*UnwrapVolumeKeysResponse, error) {
+	rsp, err := c.UnwrapVolumeKeys(ctx, volume, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseUnwrapVolumeKeysResponse(rsp)
+}
+
+// GetVolumeLimitsWithResponse Get a volume's limits on IOPS and bandwidth
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with GET /v1/volumes/{volume}/limits (the `GetVolumeLimits` operationId).
+func (c *ClientWithResponses) GetVolumeLimitsWithResponse(ctx context.Context, volume VolumeRef, reqEditors ...RequestEditorFn) (*GetVolumeLimitsResponse, error) {
+	rsp, err := c.GetVolumeLimits(ctx, volume, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseGetVolumeLimitsResponse(rsp)
+}
+
+// SetVolumeLimitsWithBodyWithResponse Replace a volume's limits on IOPS and bandwidth
+//
+// A gateway that serves the volume applies the limits at once. An absent member removes that limit, so `{}`
+// removes all. Gateways before 0.10.0 ignore limits. A clone inherits only locked limits.
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PUT /v1/volumes/{volume}/limits (the `SetVolumeLimits` operationId).
+func (c *ClientWithResponses) SetVolumeLimitsWithBodyWithResponse(ctx context.Context, volume VolumeRef, params *SetVolumeLimitsParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*SetVolumeLimitsResponse, error) {
+	rsp, err := c.SetVolumeLimitsWithBody(ctx, volume, params, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseSetVolumeLimitsResponse(rsp)
+}
+
+// SetVolumeLimitsWithResponse Replace a volume's limits on IOPS and bandwidth
+//
+// A gateway that serves the volume applies the limits at once. An absent member removes that limit, so `{}`
+// removes all. Gateways before 0.10.0 ignore limits. A clone inherits only locked limits.
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PUT /v1/volumes/{volume}/limits (the `SetVolumeLimits` operationId).
+func (c *ClientWithResponses) SetVolumeLimitsWithResponse(ctx context.Context, volume VolumeRef, params *SetVolumeLimitsParams, body SetVolumeLimitsJSONRequestBody, reqEditors ...RequestEditorFn) (*SetVolumeLimitsResponse, error) {
+	rsp, err := c.SetVolumeLimits(ctx, volume, params, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseSetVolumeLimitsResponse(rsp)
+}
+
 // ReplaceVolumeLogWithBodyWithResponse Give a volume a new, empty log
 //
 // Use this when all replicas of a volume's log are lost. Writes that only these replicas had are permanently lost, even if the replicas return:
@@ -12810,6 +19643,54 @@ func (c *ClientWithResponses) ReplaceVolumeLogWithResponse(ctx context.Context, 
 		return nil, err
 	}
 	return ParseReplaceVolumeLogResponse(rsp)
+}
+
+// UnmapVolumeWithResponse End a host's mapping
+//
+// The request succeeds when the gateway has confirmed the change. No command of the host takes effect after that.
+// The volume stays published. It is no error if the volume is not mapped to the host.
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with DELETE /v1/volumes/{volume}/mappings/{host} (the `UnmapVolume` operationId).
+func (c *ClientWithResponses) UnmapVolumeWithResponse(ctx context.Context, volume VolumeRef, host string, reqEditors ...RequestEditorFn) (*UnmapVolumeResponse, error) {
+	rsp, err := c.UnmapVolume(ctx, volume, host, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseUnmapVolumeResponse(rsp)
+}
+
+// MapVolumeWithBodyWithResponse Give a host a volume by NVMe/TCP
+//
+// The request publishes the volume, and makes the host its client. It succeeds when the gateway has confirmed that.
+// A repetition returns the same mapping, with its key. [The volume's clients](#operation/getVolumeClients) list the mappings.
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PUT /v1/volumes/{volume}/mappings/{host} (the `MapVolume` operationId).
+func (c *ClientWithResponses) MapVolumeWithBodyWithResponse(ctx context.Context, volume VolumeRef, host string, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*MapVolumeResponse, error) {
+	rsp, err := c.MapVolumeWithBody(ctx, volume, host, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseMapVolumeResponse(rsp)
+}
+
+// MapVolumeWithResponse Give a host a volume by NVMe/TCP
+//
+// The request publishes the volume, and makes the host its client. It succeeds when the gateway has confirmed that.
+// A repetition returns the same mapping, with its key. [The volume's clients](#operation/getVolumeClients) list the mappings.
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PUT /v1/volumes/{volume}/mappings/{host} (the `MapVolume` operationId).
+func (c *ClientWithResponses) MapVolumeWithResponse(ctx context.Context, volume VolumeRef, host string, body MapVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*MapVolumeResponse, error) {
+	rsp, err := c.MapVolume(ctx, volume, host, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseMapVolumeResponse(rsp)
 }
 
 // MoveVolumeWithBodyWithResponse Move a volume to another store while it is used
@@ -12857,8 +19738,8 @@ func (c *ClientWithResponses) MoveVolumeWithResponse(ctx context.Context, volume
 // Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 //
 // Corresponds with PUT /v1/volumes/{volume}/name (the `RenameVolume` operationId).
-func (c *ClientWithResponses) RenameVolumeWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*RenameVolumeResponse, error) {
-	rsp, err := c.RenameVolumeWithBody(ctx, volume, contentType, body, reqEditors...)
+func (c *ClientWithResponses) RenameVolumeWithBodyWithResponse(ctx context.Context, volume VolumeRef, params *RenameVolumeParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*RenameVolumeResponse, error) {
+	rsp, err := c.RenameVolumeWithBody(ctx, volume, params, contentType, body, reqEditors...)
 	if err != nil {
 		return nil, err
 	}
@@ -12872,12 +19753,196 @@ func (c *ClientWithResponses) RenameVolumeWithBodyWithResponse(ctx context.Conte
 // Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 //
 // Corresponds with PUT /v1/volumes/{volume}/name (the `RenameVolume` operationId).
-func (c *ClientWithResponses) RenameVolumeWithResponse(ctx context.Context, volume VolumeRef, body RenameVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*RenameVolumeResponse, error) {
-	rsp, err := c.RenameVolume(ctx, volume, body, reqEditors...)
+func (c *ClientWithResponses) RenameVolumeWithResponse(ctx context.Context, volume VolumeRef, params *RenameVolumeParams, body RenameVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*RenameVolumeResponse, error) {
+	rsp, err := c.RenameVolume(ctx, volume, params, body, reqEditors...)
 	if err != nil {
 		return nil, err
 	}
 	return ParseRenameVolumeResponse(rsp)
+}
+
+// GetProtectionWithResponse Get a volume's policies, role and newest backups
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with GET /v1/volumes/{volume}/protection (the `GetProtection` operationId).
+func (c *ClientWithResponses) GetProtectionWithResponse(ctx context.Context, volume VolumeRef, reqEditors ...RequestEditorFn) (*GetProtectionResponse, error) {
+	rsp, err := c.GetProtection(ctx, volume, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseGetProtectionResponse(rsp)
+}
+
+// SetProtectionWithBodyWithResponse Change a volume's policies
+//
+// A policy that is taken away leaves its snapshots and backups. A clone does not inherit policies.
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PATCH /v1/volumes/{volume}/protection (the `SetProtection` operationId).
+func (c *ClientWithResponses) SetProtectionWithBodyWithResponse(ctx context.Context, volume VolumeRef, params *SetProtectionParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*SetProtectionResponse, error) {
+	rsp, err := c.SetProtectionWithBody(ctx, volume, params, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseSetProtectionResponse(rsp)
+}
+
+// SetProtectionWithResponse Change a volume's policies
+//
+// A policy that is taken away leaves its snapshots and backups. A clone does not inherit policies.
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PATCH /v1/volumes/{volume}/protection (the `SetProtection` operationId).
+func (c *ClientWithResponses) SetProtectionWithResponse(ctx context.Context, volume VolumeRef, params *SetProtectionParams, body SetProtectionJSONRequestBody, reqEditors ...RequestEditorFn) (*SetProtectionResponse, error) {
+	rsp, err := c.SetProtection(ctx, volume, params, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseSetProtectionResponse(rsp)
+}
+
+// ReportProtectionWithBodyWithResponse Report a volume's newest backup, or its role
+//
+// For the owners of jobs, and for commands that use a target themselves.
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/volumes/{volume}/protection/report (the `ReportProtection` operationId).
+func (c *ClientWithResponses) ReportProtectionWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*ReportProtectionResponse, error) {
+	rsp, err := c.ReportProtectionWithBody(ctx, volume, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseReportProtectionResponse(rsp)
+}
+
+// ReportProtectionWithResponse Report a volume's newest backup, or its role
+//
+// For the owners of jobs, and for commands that use a target themselves.
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/volumes/{volume}/protection/report (the `ReportProtection` operationId).
+func (c *ClientWithResponses) ReportProtectionWithResponse(ctx context.Context, volume VolumeRef, body ReportProtectionJSONRequestBody, reqEditors ...RequestEditorFn) (*ReportProtectionResponse, error) {
+	rsp, err := c.ReportProtection(ctx, volume, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseReportProtectionResponse(rsp)
+}
+
+// UnpublishVolumeWithResponse Stop serving a volume over the network
+//
+// The gateway stores the writes that only the log has, and exits. It is no error if the volume is not published.
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with DELETE /v1/volumes/{volume}/publication (the `UnpublishVolume` operationId).
+func (c *ClientWithResponses) UnpublishVolumeWithResponse(ctx context.Context, volume VolumeRef, params *UnpublishVolumeParams, reqEditors ...RequestEditorFn) (*UnpublishVolumeResponse, error) {
+	rsp, err := c.UnpublishVolume(ctx, volume, params, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseUnpublishVolumeResponse(rsp)
+}
+
+// PublishVolumeWithBodyWithResponse Serve a volume over the network
+//
+// An agent with `--nbd-listen` runs the gateway, and another agent takes over if that one is lost, drained or stopped.
+// The server waits up to 5 seconds for the gateway. Repeat the request until `state` is `serving`.
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PUT /v1/volumes/{volume}/publication (the `PublishVolume` operationId).
+func (c *ClientWithResponses) PublishVolumeWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*PublishVolumeResponse, error) {
+	rsp, err := c.PublishVolumeWithBody(ctx, volume, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParsePublishVolumeResponse(rsp)
+}
+
+// PublishVolumeWithResponse Serve a volume over the network
+//
+// An agent with `--nbd-listen` runs the gateway, and another agent takes over if that one is lost, drained or stopped.
+// The server waits up to 5 seconds for the gateway. Repeat the request until `state` is `serving`.
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PUT /v1/volumes/{volume}/publication (the `PublishVolume` operationId).
+func (c *ClientWithResponses) PublishVolumeWithResponse(ctx context.Context, volume VolumeRef, body PublishVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*PublishVolumeResponse, error) {
+	rsp, err := c.PublishVolume(ctx, volume, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParsePublishVolumeResponse(rsp)
+}
+
+// ReportPublicationWithBodyWithResponse Report as the gateway of a published volume
+//
+// The gateway keeps such a request open. It sends the header `Graven-Publication: VOLUME_ID.ENTRY_ID` with its other requests,
+// and then has the rights of the volume's owner as far as a gateway needs them.
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/volumes/{volume}/publication/report (the `ReportPublication` operationId).
+func (c *ClientWithResponses) ReportPublicationWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*ReportPublicationResponse, error) {
+	rsp, err := c.ReportPublicationWithBody(ctx, volume, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseReportPublicationResponse(rsp)
+}
+
+// ReportPublicationWithResponse Report as the gateway of a published volume
+//
+// The gateway keeps such a request open. It sends the header `Graven-Publication: VOLUME_ID.ENTRY_ID` with its other requests,
+// and then has the rights of the volume's owner as far as a gateway needs them.
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/volumes/{volume}/publication/report (the `ReportPublication` operationId).
+func (c *ClientWithResponses) ReportPublicationWithResponse(ctx context.Context, volume VolumeRef, body ReportPublicationJSONRequestBody, reqEditors ...RequestEditorFn) (*ReportPublicationResponse, error) {
+	rsp, err := c.ReportPublication(ctx, volume, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseReportPublicationResponse(rsp)
+}
+
+// ReconcileVolumeWithBodyWithResponse Report what a volume's store has, after a restore of etcd
+//
+// The server registers the clones that it does not know, so that nothing removes their objects. If the volume is `unreconciled`, the
+// server also records the other `differences`.
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/volumes/{volume}/reconcile (the `ReconcileVolume` operationId).
+func (c *ClientWithResponses) ReconcileVolumeWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*ReconcileVolumeResponse, error) {
+	rsp, err := c.ReconcileVolumeWithBody(ctx, volume, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseReconcileVolumeResponse(rsp)
+}
+
+// ReconcileVolumeWithResponse Report what a volume's store has, after a restore of etcd
+//
+// The server registers the clones that it does not know, so that nothing removes their objects. If the volume is `unreconciled`, the
+// server also records the other `differences`.
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/volumes/{volume}/reconcile (the `ReconcileVolume` operationId).
+func (c *ClientWithResponses) ReconcileVolumeWithResponse(ctx context.Context, volume VolumeRef, body ReconcileVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*ReconcileVolumeResponse, error) {
+	rsp, err := c.ReconcileVolume(ctx, volume, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseReconcileVolumeResponse(rsp)
 }
 
 // ReportVolumeWithBodyWithResponse Report how full a volume is and what is wrong with its store
@@ -12920,8 +19985,8 @@ func (c *ClientWithResponses) ReportVolumeWithResponse(ctx context.Context, volu
 // Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 //
 // Corresponds with POST /v1/volumes/{volume}/resize (the `ResizeVolume` operationId).
-func (c *ClientWithResponses) ResizeVolumeWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*ResizeVolumeResponse, error) {
-	rsp, err := c.ResizeVolumeWithBody(ctx, volume, contentType, body, reqEditors...)
+func (c *ClientWithResponses) ResizeVolumeWithBodyWithResponse(ctx context.Context, volume VolumeRef, params *ResizeVolumeParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*ResizeVolumeResponse, error) {
+	rsp, err := c.ResizeVolumeWithBody(ctx, volume, params, contentType, body, reqEditors...)
 	if err != nil {
 		return nil, err
 	}
@@ -12938,8 +20003,8 @@ func (c *ClientWithResponses) ResizeVolumeWithBodyWithResponse(ctx context.Conte
 // Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 //
 // Corresponds with POST /v1/volumes/{volume}/resize (the `ResizeVolume` operationId).
-func (c *ClientWithResponses) ResizeVolumeWithResponse(ctx context.Context, volume VolumeRef, body ResizeVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*ResizeVolumeResponse, error) {
-	rsp, err := c.ResizeVolume(ctx, volume, body, reqEditors...)
+func (c *ClientWithResponses) ResizeVolumeWithResponse(ctx context.Context, volume VolumeRef, params *ResizeVolumeParams, body ResizeVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*ResizeVolumeResponse, error) {
+	rsp, err := c.ResizeVolume(ctx, volume, params, body, reqEditors...)
 	if err != nil {
 		return nil, err
 	}
@@ -12961,6 +20026,36 @@ func (c *ClientWithResponses) RetireVolumeWithResponse(ctx context.Context, volu
 		return nil, err
 	}
 	return ParseRetireVolumeResponse(rsp)
+}
+
+// RollbackVolumeWithBodyWithResponse Roll an idle volume back to a snapshot
+//
+// All writes since the snapshot are lost, and newer snapshots stay. This is an exclusive [job](#operation/createJob).
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/volumes/{volume}/rollback (the `RollbackVolume` operationId).
+func (c *ClientWithResponses) RollbackVolumeWithBodyWithResponse(ctx context.Context, volume VolumeRef, params *RollbackVolumeParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*RollbackVolumeResponse, error) {
+	rsp, err := c.RollbackVolumeWithBody(ctx, volume, params, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseRollbackVolumeResponse(rsp)
+}
+
+// RollbackVolumeWithResponse Roll an idle volume back to a snapshot
+//
+// All writes since the snapshot are lost, and newer snapshots stay. This is an exclusive [job](#operation/createJob).
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/volumes/{volume}/rollback (the `RollbackVolume` operationId).
+func (c *ClientWithResponses) RollbackVolumeWithResponse(ctx context.Context, volume VolumeRef, params *RollbackVolumeParams, body RollbackVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*RollbackVolumeResponse, error) {
+	rsp, err := c.RollbackVolume(ctx, volume, params, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseRollbackVolumeResponse(rsp)
 }
 
 // NextSnapshotTaskWithBodyWithResponse Report a volume's snapshots, and wait for the next task
@@ -13051,12 +20146,40 @@ func (c *ClientWithResponses) CreateSnapshotWithResponse(ctx context.Context, vo
 // Returns a wrapper object for the known response body format(s).
 //
 // Corresponds with DELETE /v1/volumes/{volume}/snapshots/{snapshot} (the `DeleteSnapshot` operationId).
-func (c *ClientWithResponses) DeleteSnapshotWithResponse(ctx context.Context, volume VolumeRef, snapshot SnapshotRef, reqEditors ...RequestEditorFn) (*DeleteSnapshotResponse, error) {
-	rsp, err := c.DeleteSnapshot(ctx, volume, snapshot, reqEditors...)
+func (c *ClientWithResponses) DeleteSnapshotWithResponse(ctx context.Context, volume VolumeRef, snapshot SnapshotRef, params *DeleteSnapshotParams, reqEditors ...RequestEditorFn) (*DeleteSnapshotResponse, error) {
+	rsp, err := c.DeleteSnapshot(ctx, volume, snapshot, params, reqEditors...)
 	if err != nil {
 		return nil, err
 	}
 	return ParseDeleteSnapshotResponse(rsp)
+}
+
+// GetSnapshotWithResponse Show a snapshot of a volume
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with GET /v1/volumes/{volume}/snapshots/{snapshot} (the `GetSnapshot` operationId).
+func (c *ClientWithResponses) GetSnapshotWithResponse(ctx context.Context, volume VolumeRef, snapshot SnapshotRef, reqEditors ...RequestEditorFn) (*GetSnapshotResponse, error) {
+	rsp, err := c.GetSnapshot(ctx, volume, snapshot, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseGetSnapshotResponse(rsp)
+}
+
+// ListSnapshotChangesWithResponse List the extents of a snapshot that hold data, or that have changed since an older snapshot
+//
+// The extents are in ascending order, and consist of blocks of 4 KiB. A block that was written again with the same data may be listed.
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with GET /v1/volumes/{volume}/snapshots/{snapshot}/changes (the `ListSnapshotChanges` operationId).
+func (c *ClientWithResponses) ListSnapshotChangesWithResponse(ctx context.Context, volume VolumeRef, snapshot SnapshotRef, params *ListSnapshotChangesParams, reqEditors ...RequestEditorFn) (*ListSnapshotChangesResponse, error) {
+	rsp, err := c.ListSnapshotChanges(ctx, volume, snapshot, params, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseListSnapshotChangesResponse(rsp)
 }
 
 // MoveVolumeStoreWithBodyWithResponse Record where a volume's store is now
@@ -13106,16 +20229,6 @@ func ParseGetHealthResponse(rsp *http.Response) (*GetHealthResponse, error) {
 		HTTPResponse: rsp,
 	}
 
-	switch {
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
-		var dest Other
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSONDefault = &dest
-
-	}
-
 	return response, nil
 }
 
@@ -13130,36 +20243,6 @@ func ParseGetReadyResponse(rsp *http.Response) (*GetReadyResponse, error) {
 	response := &GetReadyResponse{
 		Body:         bodyBytes,
 		HTTPResponse: rsp,
-	}
-
-	switch {
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
-		var dest Unavailable
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON503 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
-		var dest Other
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSONDefault = &dest
-
-	}
-
-	switch {
-	case rsp.StatusCode == 503:
-		var headers GetReadyResponse503Headers
-		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
-			var value int
-			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
-				return nil, err
-			}
-			headers.RetryAfter = value
-		}
-		response.Headers503 = &headers
 	}
 
 	return response, nil
@@ -13185,20 +20268,6 @@ func ParseListDaemonsResponse(rsp *http.Response) (*ListDaemonsResponse, error) 
 			return nil, err
 		}
 		response.JSON200 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
-		var dest BadRequest
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON400 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
-		var dest Other
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSONDefault = &dest
 
 	}
 
@@ -13231,67 +20300,6 @@ func ParseDeleteDaemonResponse(rsp *http.Response) (*DeleteDaemonResponse, error
 		HTTPResponse: rsp,
 	}
 
-	switch {
-	case rsp.StatusCode == 204:
-		break // No content-type
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
-		var dest BadRequest
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON400 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
-		var dest NotFound
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON404 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
-		var dest Problem
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON409 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 412:
-		var dest PreconditionFailed
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON412 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
-		var dest Unavailable
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON503 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
-		var dest Other
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSONDefault = &dest
-
-	}
-
-	switch {
-	case rsp.StatusCode == 503:
-		var headers DeleteDaemonResponse503Headers
-		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
-			var value int
-			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
-				return nil, err
-			}
-			headers.RetryAfter = value
-		}
-		response.Headers503 = &headers
-	}
-
 	return response, nil
 }
 
@@ -13315,27 +20323,6 @@ func ParseGetDaemonResponse(rsp *http.Response) (*GetDaemonResponse, error) {
 			return nil, err
 		}
 		response.JSON200 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
-		var dest BadRequest
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON400 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
-		var dest NotFound
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON404 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
-		var dest Other
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSONDefault = &dest
 
 	}
 
@@ -13383,54 +20370,38 @@ func ParseRegisterDaemonResponse(rsp *http.Response) (*RegisterDaemonResponse, e
 		}
 		response.JSON200 = &dest
 
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
-		var dest Problem
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON400 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
-		var dest Problem
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON409 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 410:
-		var dest Problem
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON410 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
-		var dest Unavailable
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON503 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
-		var dest Other
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSONDefault = &dest
-
 	}
 
-	switch {
-	case rsp.StatusCode == 503:
-		var headers RegisterDaemonResponse503Headers
-		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
-			var value int
-			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
-				return nil, err
-			}
-			headers.RetryAfter = value
-		}
-		response.Headers503 = &headers
+	return response, nil
+}
+
+// ParseForgetDiskResponse parses an HTTP response from a ForgetDiskWithResponse call
+func ParseForgetDiskResponse(rsp *http.Response) (*ForgetDiskResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &ForgetDiskResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	return response, nil
+}
+
+// ParseDrainDiskResponse parses an HTTP response from a DrainDiskWithResponse call
+func ParseDrainDiskResponse(rsp *http.Response) (*DrainDiskResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &DrainDiskResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
 	}
 
 	return response, nil
@@ -13457,48 +20428,6 @@ func ParseDrainDaemonResponse(rsp *http.Response) (*DrainDaemonResponse, error) 
 		}
 		response.JSON200 = &dest
 
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
-		var dest BadRequest
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON400 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
-		var dest NotFound
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON404 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
-		var dest Problem
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON409 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 412:
-		var dest PreconditionFailed
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON412 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
-		var dest Unavailable
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON503 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
-		var dest Other
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSONDefault = &dest
-
 	}
 
 	switch {
@@ -13512,16 +20441,6 @@ func ParseDrainDaemonResponse(rsp *http.Response) (*DrainDaemonResponse, error) 
 			headers.ETag = value
 		}
 		response.Headers200 = &headers
-	case rsp.StatusCode == 503:
-		var headers DrainDaemonResponse503Headers
-		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
-			var value int
-			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
-				return nil, err
-			}
-			headers.RetryAfter = value
-		}
-		response.Headers503 = &headers
 	}
 
 	return response, nil
@@ -13548,61 +20467,84 @@ func ParseHeartbeatDaemonResponse(rsp *http.Response) (*HeartbeatDaemonResponse,
 		}
 		response.JSON200 = &dest
 
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
-		var dest BadRequest
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON400 = &dest
+	}
 
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
-		var dest Problem
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON404 = &dest
+	return response, nil
+}
 
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
-		var dest Problem
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON409 = &dest
+// ParseEndMaintenanceResponse parses an HTTP response from a EndMaintenanceWithResponse call
+func ParseEndMaintenanceResponse(rsp *http.Response) (*EndMaintenanceResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
 
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 410:
-		var dest Problem
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON410 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
-		var dest Unavailable
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON503 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
-		var dest Other
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSONDefault = &dest
-
+	response := &EndMaintenanceResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
 	}
 
 	switch {
-	case rsp.StatusCode == 503:
-		var headers HeartbeatDaemonResponse503Headers
-		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
-			var value int
-			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
-				return nil, err
-			}
-			headers.RetryAfter = value
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest Daemon
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
 		}
-		response.Headers503 = &headers
+		response.JSON200 = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParseBeginMaintenanceResponse parses an HTTP response from a BeginMaintenanceWithResponse call
+func ParseBeginMaintenanceResponse(rsp *http.Response) (*BeginMaintenanceResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &BeginMaintenanceResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest Daemon
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParseAnnounceProxyResponse parses an HTTP response from a AnnounceProxyWithResponse call
+func ParseAnnounceProxyResponse(rsp *http.Response) (*AnnounceProxyResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &AnnounceProxyResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest ProxyRoutes
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
 	}
 
 	return response, nil
@@ -13629,61 +20571,6 @@ func ParseReportStoreResponse(rsp *http.Response) (*ReportStoreResponse, error) 
 		}
 		response.JSON200 = &dest
 
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
-		var dest BadRequest
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON400 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
-		var dest Problem
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON404 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
-		var dest Problem
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON409 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 410:
-		var dest Problem
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON410 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
-		var dest Unavailable
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON503 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
-		var dest Other
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSONDefault = &dest
-
-	}
-
-	switch {
-	case rsp.StatusCode == 503:
-		var headers ReportStoreResponse503Headers
-		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
-			var value int
-			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
-				return nil, err
-			}
-			headers.RetryAfter = value
-		}
-		response.Headers503 = &headers
 	}
 
 	return response, nil
@@ -13700,60 +20587,6 @@ func ParseRemoveStoredCopyResponse(rsp *http.Response) (*RemoveStoredCopyRespons
 	response := &RemoveStoredCopyResponse{
 		Body:         bodyBytes,
 		HTTPResponse: rsp,
-	}
-
-	switch {
-	case rsp.StatusCode == 204:
-		break // No content-type
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
-		var dest BadRequest
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON400 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
-		var dest NotFound
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON404 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
-		var dest Problem
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON409 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
-		var dest Unavailable
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON503 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
-		var dest Other
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSONDefault = &dest
-
-	}
-
-	switch {
-	case rsp.StatusCode == 503:
-		var headers RemoveStoredCopyResponse503Headers
-		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
-			var value int
-			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
-				return nil, err
-			}
-			headers.RetryAfter = value
-		}
-		response.Headers503 = &headers
 	}
 
 	return response, nil
@@ -13780,48 +20613,6 @@ func ParseUndrainDaemonResponse(rsp *http.Response) (*UndrainDaemonResponse, err
 		}
 		response.JSON200 = &dest
 
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
-		var dest BadRequest
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON400 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
-		var dest NotFound
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON404 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
-		var dest Problem
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON409 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 412:
-		var dest PreconditionFailed
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON412 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
-		var dest Unavailable
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON503 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
-		var dest Other
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSONDefault = &dest
-
 	}
 
 	switch {
@@ -13835,16 +20626,74 @@ func ParseUndrainDaemonResponse(rsp *http.Response) (*UndrainDaemonResponse, err
 			headers.ETag = value
 		}
 		response.Headers200 = &headers
-	case rsp.StatusCode == 503:
-		var headers UndrainDaemonResponse503Headers
-		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
-			var value int
-			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
-				return nil, err
-			}
-			headers.RetryAfter = value
+	}
+
+	return response, nil
+}
+
+// ParseListDestinationsResponse parses an HTTP response from a ListDestinationsWithResponse call
+func ParseListDestinationsResponse(rsp *http.Response) (*ListDestinationsResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &ListDestinationsResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest DestinationList
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
 		}
-		response.Headers503 = &headers
+		response.JSON200 = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParseForgetDestinationResponse parses an HTTP response from a ForgetDestinationWithResponse call
+func ParseForgetDestinationResponse(rsp *http.Response) (*ForgetDestinationResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &ForgetDestinationResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	return response, nil
+}
+
+// ParseTestDestinationResponse parses an HTTP response from a TestDestinationWithResponse call
+func ParseTestDestinationResponse(rsp *http.Response) (*TestDestinationResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &TestDestinationResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest DestinationTest
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
 	}
 
 	return response, nil
@@ -13861,50 +20710,6 @@ func ParseGetEventsResponse(rsp *http.Response) (*GetEventsResponse, error) {
 	response := &GetEventsResponse{
 		Body:         bodyBytes,
 		HTTPResponse: rsp,
-	}
-
-	switch {
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
-		var dest BadRequest
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON400 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 410:
-		var dest Problem
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON410 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
-		var dest Unavailable
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON503 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
-		var dest Other
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSONDefault = &dest
-
-	}
-
-	switch {
-	case rsp.StatusCode == 503:
-		var headers GetEventsResponse503Headers
-		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
-			var value int
-			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
-				return nil, err
-			}
-			headers.RetryAfter = value
-		}
-		response.Headers503 = &headers
 	}
 
 	return response, nil
@@ -13931,26 +20736,194 @@ func ParseGetHistoryResponse(rsp *http.Response) (*GetHistoryResponse, error) {
 		}
 		response.JSON200 = &dest
 
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
-		var dest BadRequest
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON400 = &dest
+	}
 
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
-		var dest NotFound
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON404 = &dest
+	return response, nil
+}
 
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
-		var dest Other
+// ParseClaimJobResponse parses an HTTP response from a ClaimJobWithResponse call
+func ParseClaimJobResponse(rsp *http.Response) (*ClaimJobResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &ClaimJobResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest JobClaim
 		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
 			return nil, err
 		}
-		response.ApplicationProblemJSONDefault = &dest
+		response.JSON200 = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParseListJobsResponse parses an HTTP response from a ListJobsWithResponse call
+func ParseListJobsResponse(rsp *http.Response) (*ListJobsResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &ListJobsResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest JobList
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	}
+
+	switch {
+	case rsp.StatusCode == 200:
+		var headers ListJobsResponse200Headers
+		if values := rsp.Header.Values("Graven-Revision"); len(values) > 0 {
+			var value int64
+			if err := runtime.BindStyledParameterWithOptions("simple", "Graven-Revision", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: "int64"}); err != nil {
+				return nil, err
+			}
+			headers.GravenRevision = value
+		}
+		response.Headers200 = &headers
+	}
+
+	return response, nil
+}
+
+// ParseCreateJobResponse parses an HTTP response from a CreateJobWithResponse call
+func ParseCreateJobResponse(rsp *http.Response) (*CreateJobResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &CreateJobResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest Job
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 202:
+		var dest Job
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON202 = &dest
+
+	}
+
+	switch {
+	case rsp.StatusCode == 202:
+		var headers CreateJobResponse202Headers
+		if values := rsp.Header.Values("Location"); len(values) > 0 {
+			var value string
+			if err := runtime.BindStyledParameterWithOptions("simple", "Location", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "string", Format: ""}); err != nil {
+				return nil, err
+			}
+			headers.Location = value
+		}
+		response.Headers202 = &headers
+	}
+
+	return response, nil
+}
+
+// ParseCancelJobResponse parses an HTTP response from a CancelJobWithResponse call
+func ParseCancelJobResponse(rsp *http.Response) (*CancelJobResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &CancelJobResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest Job
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParseGetJobResponse parses an HTTP response from a GetJobWithResponse call
+func ParseGetJobResponse(rsp *http.Response) (*GetJobResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &GetJobResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest Job
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParseReportJobResponse parses an HTTP response from a ReportJobWithResponse call
+func ParseReportJobResponse(rsp *http.Response) (*ReportJobResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &ReportJobResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest Job
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
 
 	}
 
@@ -13977,20 +20950,6 @@ func ParseListJournalResponse(rsp *http.Response) (*ListJournalResponse, error) 
 			return nil, err
 		}
 		response.JSON200 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
-		var dest BadRequest
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON400 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
-		var dest Other
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSONDefault = &dest
 
 	}
 
@@ -14031,33 +20990,6 @@ func ParseListKeysResponse(rsp *http.Response) (*ListKeysResponse, error) {
 		}
 		response.JSON200 = &dest
 
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
-		var dest Unavailable
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON503 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
-		var dest Other
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSONDefault = &dest
-
-	}
-
-	switch {
-	case rsp.StatusCode == 503:
-		var headers ListKeysResponse503Headers
-		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
-			var value int
-			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
-				return nil, err
-			}
-			headers.RetryAfter = value
-		}
-		response.Headers503 = &headers
 	}
 
 	return response, nil
@@ -14084,40 +21016,6 @@ func ParseRotateKeysResponse(rsp *http.Response) (*RotateKeysResponse, error) {
 		}
 		response.JSON200 = &dest
 
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
-		var dest Problem
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON409 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
-		var dest Unavailable
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON503 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
-		var dest Other
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSONDefault = &dest
-
-	}
-
-	switch {
-	case rsp.StatusCode == 503:
-		var headers RotateKeysResponse503Headers
-		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
-			var value int
-			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
-				return nil, err
-			}
-			headers.RetryAfter = value
-		}
-		response.Headers503 = &headers
 	}
 
 	return response, nil
@@ -14144,54 +21042,6 @@ func ParseRetireKeyResponse(rsp *http.Response) (*RetireKeyResponse, error) {
 		}
 		response.JSON200 = &dest
 
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
-		var dest BadRequest
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON400 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
-		var dest NotFound
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON404 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
-		var dest Problem
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON409 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
-		var dest Unavailable
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON503 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
-		var dest Other
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSONDefault = &dest
-
-	}
-
-	switch {
-	case rsp.StatusCode == 503:
-		var headers RetireKeyResponse503Headers
-		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
-			var value int
-			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
-				return nil, err
-			}
-			headers.RetryAfter = value
-		}
-		response.Headers503 = &headers
 	}
 
 	return response, nil
@@ -14217,20 +21067,6 @@ func ParseListLogsResponse(rsp *http.Response) (*ListLogsResponse, error) {
 			return nil, err
 		}
 		response.JSON200 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
-		var dest BadRequest
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON400 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
-		var dest Other
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSONDefault = &dest
 
 	}
 
@@ -14271,41 +21107,6 @@ func ParseCreateLogResponse(rsp *http.Response) (*CreateLogResponse, error) {
 		}
 		response.JSON201 = &dest
 
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
-		var dest BadRequest
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON400 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
-		var dest Problem
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON409 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 422:
-		var dest IdempotencyMismatch
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON422 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
-		var dest Unavailable
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON503 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
-		var dest Other
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSONDefault = &dest
-
 	}
 
 	switch {
@@ -14326,16 +21127,6 @@ func ParseCreateLogResponse(rsp *http.Response) (*CreateLogResponse, error) {
 			headers.Location = value
 		}
 		response.Headers201 = &headers
-	case rsp.StatusCode == 503:
-		var headers CreateLogResponse503Headers
-		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
-			var value int
-			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
-				return nil, err
-			}
-			headers.RetryAfter = value
-		}
-		response.Headers503 = &headers
 	}
 
 	return response, nil
@@ -14352,67 +21143,6 @@ func ParseDeleteLogResponse(rsp *http.Response) (*DeleteLogResponse, error) {
 	response := &DeleteLogResponse{
 		Body:         bodyBytes,
 		HTTPResponse: rsp,
-	}
-
-	switch {
-	case rsp.StatusCode == 204:
-		break // No content-type
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
-		var dest BadRequest
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON400 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
-		var dest NotFound
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON404 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
-		var dest Problem
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON409 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 412:
-		var dest PreconditionFailed
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON412 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
-		var dest Unavailable
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON503 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
-		var dest Other
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSONDefault = &dest
-
-	}
-
-	switch {
-	case rsp.StatusCode == 503:
-		var headers DeleteLogResponse503Headers
-		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
-			var value int
-			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
-				return nil, err
-			}
-			headers.RetryAfter = value
-		}
-		response.Headers503 = &headers
 	}
 
 	return response, nil
@@ -14438,27 +21168,6 @@ func ParseGetLogResponse(rsp *http.Response) (*GetLogResponse, error) {
 			return nil, err
 		}
 		response.JSON200 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
-		var dest BadRequest
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON400 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
-		var dest NotFound
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON404 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
-		var dest Other
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSONDefault = &dest
 
 	}
 
@@ -14498,60 +21207,6 @@ func ParseCloseLogResponse(rsp *http.Response) (*CloseLogResponse, error) {
 		HTTPResponse: rsp,
 	}
 
-	switch {
-	case rsp.StatusCode == 204:
-		break // No content-type
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
-		var dest BadRequest
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON400 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
-		var dest Problem
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON404 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
-		var dest Problem
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON409 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
-		var dest Unavailable
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON503 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
-		var dest Other
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSONDefault = &dest
-
-	}
-
-	switch {
-	case rsp.StatusCode == 503:
-		var headers CloseLogResponse503Headers
-		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
-			var value int
-			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
-				return nil, err
-			}
-			headers.RetryAfter = value
-		}
-		response.Headers503 = &headers
-	}
-
 	return response, nil
 }
 
@@ -14566,67 +21221,6 @@ func ParseRecordLogEventResponse(rsp *http.Response) (*RecordLogEventResponse, e
 	response := &RecordLogEventResponse{
 		Body:         bodyBytes,
 		HTTPResponse: rsp,
-	}
-
-	switch {
-	case rsp.StatusCode == 204:
-		break // No content-type
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
-		var dest BadRequest
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON400 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
-		var dest Problem
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON404 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
-		var dest Problem
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON409 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 422:
-		var dest IdempotencyMismatch
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON422 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
-		var dest Unavailable
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON503 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
-		var dest Other
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSONDefault = &dest
-
-	}
-
-	switch {
-	case rsp.StatusCode == 503:
-		var headers RecordLogEventResponse503Headers
-		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
-			var value int
-			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
-				return nil, err
-			}
-			headers.RetryAfter = value
-		}
-		response.Headers503 = &headers
 	}
 
 	return response, nil
@@ -14653,47 +21247,6 @@ func ParseGrantReadResponse(rsp *http.Response) (*GrantReadResponse, error) {
 		}
 		response.JSON200 = &dest
 
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
-		var dest BadRequest
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON400 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
-		var dest NotFound
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON404 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
-		var dest Unavailable
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON503 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
-		var dest Other
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSONDefault = &dest
-
-	}
-
-	switch {
-	case rsp.StatusCode == 503:
-		var headers GrantReadResponse503Headers
-		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
-			var value int
-			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
-				return nil, err
-			}
-			headers.RetryAfter = value
-		}
-		response.Headers503 = &headers
 	}
 
 	return response, nil
@@ -14720,61 +21273,6 @@ func ParseOpenLogResponse(rsp *http.Response) (*OpenLogResponse, error) {
 		}
 		response.JSON200 = &dest
 
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
-		var dest Problem
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON400 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
-		var dest NotFound
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON404 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
-		var dest Problem
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON409 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 422:
-		var dest IdempotencyMismatch
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON422 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
-		var dest Unavailable
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON503 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
-		var dest Other
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSONDefault = &dest
-
-	}
-
-	switch {
-	case rsp.StatusCode == 503:
-		var headers OpenLogResponse503Headers
-		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
-			var value int
-			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
-				return nil, err
-			}
-			headers.RetryAfter = value
-		}
-		response.Headers503 = &headers
 	}
 
 	return response, nil
@@ -14791,67 +21289,6 @@ func ParseSetLogOwnerResponse(rsp *http.Response) (*SetLogOwnerResponse, error) 
 	response := &SetLogOwnerResponse{
 		Body:         bodyBytes,
 		HTTPResponse: rsp,
-	}
-
-	switch {
-	case rsp.StatusCode == 204:
-		break // No content-type
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
-		var dest BadRequest
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON400 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
-		var dest NotFound
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON404 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
-		var dest Problem
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON409 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 412:
-		var dest PreconditionFailed
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON412 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
-		var dest Unavailable
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON503 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
-		var dest Other
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSONDefault = &dest
-
-	}
-
-	switch {
-	case rsp.StatusCode == 503:
-		var headers SetLogOwnerResponse503Headers
-		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
-			var value int
-			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
-				return nil, err
-			}
-			headers.RetryAfter = value
-		}
-		response.Headers503 = &headers
 	}
 
 	return response, nil
@@ -14878,54 +21315,6 @@ func ParseRenewLogResponse(rsp *http.Response) (*RenewLogResponse, error) {
 		}
 		response.JSON200 = &dest
 
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
-		var dest BadRequest
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON400 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
-		var dest Problem
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON404 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
-		var dest Problem
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON409 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
-		var dest Unavailable
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON503 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
-		var dest Other
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSONDefault = &dest
-
-	}
-
-	switch {
-	case rsp.StatusCode == 503:
-		var headers RenewLogResponse503Headers
-		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
-			var value int
-			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
-				return nil, err
-			}
-			headers.RetryAfter = value
-		}
-		response.Headers503 = &headers
 	}
 
 	return response, nil
@@ -14942,67 +21331,6 @@ func ParseAbandonReplacementResponse(rsp *http.Response) (*AbandonReplacementRes
 	response := &AbandonReplacementResponse{
 		Body:         bodyBytes,
 		HTTPResponse: rsp,
-	}
-
-	switch {
-	case rsp.StatusCode == 204:
-		break // No content-type
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
-		var dest BadRequest
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON400 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
-		var dest Problem
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON404 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
-		var dest Problem
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON409 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 412:
-		var dest PreconditionFailed
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON412 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
-		var dest Unavailable
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON503 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
-		var dest Other
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSONDefault = &dest
-
-	}
-
-	switch {
-	case rsp.StatusCode == 503:
-		var headers AbandonReplacementResponse503Headers
-		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
-			var value int
-			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
-				return nil, err
-			}
-			headers.RetryAfter = value
-		}
-		response.Headers503 = &headers
 	}
 
 	return response, nil
@@ -15029,48 +21357,6 @@ func ParseStartReplacementResponse(rsp *http.Response) (*StartReplacementRespons
 		}
 		response.JSON200 = &dest
 
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
-		var dest BadRequest
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON400 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
-		var dest Problem
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON404 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
-		var dest Problem
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON409 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 422:
-		var dest IdempotencyMismatch
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON422 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
-		var dest Unavailable
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON503 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
-		var dest Other
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSONDefault = &dest
-
 	}
 
 	switch {
@@ -15084,16 +21370,6 @@ func ParseStartReplacementResponse(rsp *http.Response) (*StartReplacementRespons
 			headers.ETag = value
 		}
 		response.Headers200 = &headers
-	case rsp.StatusCode == 503:
-		var headers StartReplacementResponse503Headers
-		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
-			var value int
-			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
-				return nil, err
-			}
-			headers.RetryAfter = value
-		}
-		response.Headers503 = &headers
 	}
 
 	return response, nil
@@ -15120,54 +21396,32 @@ func ParseChangeReplicasResponse(rsp *http.Response) (*ChangeReplicasResponse, e
 		}
 		response.JSON200 = &dest
 
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
-		var dest BadRequest
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON400 = &dest
+	}
 
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
-		var dest NotFound
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON404 = &dest
+	return response, nil
+}
 
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
-		var dest Problem
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON409 = &dest
+// ParseListMasterKeysResponse parses an HTTP response from a ListMasterKeysWithResponse call
+func ParseListMasterKeysResponse(rsp *http.Response) (*ListMasterKeysResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
 
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
-		var dest Unavailable
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON503 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
-		var dest Other
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSONDefault = &dest
-
+	response := &ListMasterKeysResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
 	}
 
 	switch {
-	case rsp.StatusCode == 503:
-		var headers ChangeReplicasResponse503Headers
-		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
-			var value int
-			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
-				return nil, err
-			}
-			headers.RetryAfter = value
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest MasterKeyList
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
 		}
-		response.Headers503 = &headers
+		response.JSON200 = &dest
+
 	}
 
 	return response, nil
@@ -15193,20 +21447,6 @@ func ParseListOperatorsResponse(rsp *http.Response) (*ListOperatorsResponse, err
 			return nil, err
 		}
 		response.JSON200 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
-		var dest BadRequest
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON400 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
-		var dest Other
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSONDefault = &dest
 
 	}
 
@@ -15247,34 +21487,6 @@ func ParsePauseOperatorsResponse(rsp *http.Response) (*PauseOperatorsResponse, e
 		}
 		response.JSON200 = &dest
 
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
-		var dest BadRequest
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON400 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
-		var dest Problem
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON409 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
-		var dest Unavailable
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON503 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
-		var dest Other
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSONDefault = &dest
-
 	}
 
 	switch {
@@ -15288,16 +21500,6 @@ func ParsePauseOperatorsResponse(rsp *http.Response) (*PauseOperatorsResponse, e
 			headers.ETag = value
 		}
 		response.Headers200 = &headers
-	case rsp.StatusCode == 503:
-		var headers PauseOperatorsResponse503Headers
-		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
-			var value int
-			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
-				return nil, err
-			}
-			headers.RetryAfter = value
-		}
-		response.Headers503 = &headers
 	}
 
 	return response, nil
@@ -15324,34 +21526,6 @@ func ParseResumeOperatorsResponse(rsp *http.Response) (*ResumeOperatorsResponse,
 		}
 		response.JSON200 = &dest
 
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
-		var dest BadRequest
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON400 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
-		var dest Problem
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON409 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
-		var dest Unavailable
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON503 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
-		var dest Other
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSONDefault = &dest
-
 	}
 
 	switch {
@@ -15365,16 +21539,6 @@ func ParseResumeOperatorsResponse(rsp *http.Response) (*ResumeOperatorsResponse,
 			headers.ETag = value
 		}
 		response.Headers200 = &headers
-	case rsp.StatusCode == 503:
-		var headers ResumeOperatorsResponse503Headers
-		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
-			var value int
-			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
-				return nil, err
-			}
-			headers.RetryAfter = value
-		}
-		response.Headers503 = &headers
 	}
 
 	return response, nil
@@ -15400,13 +21564,6 @@ func ParseGetOperatorSettingsResponse(rsp *http.Response) (*GetOperatorSettingsR
 			return nil, err
 		}
 		response.JSON200 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
-		var dest Other
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSONDefault = &dest
 
 	}
 
@@ -15454,41 +21611,6 @@ func ParseSetOperatorLimitsResponse(rsp *http.Response) (*SetOperatorLimitsRespo
 		}
 		response.JSON200 = &dest
 
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
-		var dest BadRequest
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON400 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
-		var dest Problem
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON409 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 412:
-		var dest PreconditionFailed
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON412 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
-		var dest Unavailable
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON503 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
-		var dest Other
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSONDefault = &dest
-
 	}
 
 	switch {
@@ -15502,16 +21624,6 @@ func ParseSetOperatorLimitsResponse(rsp *http.Response) (*SetOperatorLimitsRespo
 			headers.ETag = value
 		}
 		response.Headers200 = &headers
-	case rsp.StatusCode == 503:
-		var headers SetOperatorLimitsResponse503Headers
-		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
-			var value int
-			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
-				return nil, err
-			}
-			headers.RetryAfter = value
-		}
-		response.Headers503 = &headers
 	}
 
 	return response, nil
@@ -15528,60 +21640,6 @@ func ParseCancelOperatorResponse(rsp *http.Response) (*CancelOperatorResponse, e
 	response := &CancelOperatorResponse{
 		Body:         bodyBytes,
 		HTTPResponse: rsp,
-	}
-
-	switch {
-	case rsp.StatusCode == 204:
-		break // No content-type
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
-		var dest BadRequest
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON400 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
-		var dest NotFound
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON404 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
-		var dest Problem
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON409 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
-		var dest Unavailable
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON503 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
-		var dest Other
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSONDefault = &dest
-
-	}
-
-	switch {
-	case rsp.StatusCode == 503:
-		var headers CancelOperatorResponse503Headers
-		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
-			var value int
-			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
-				return nil, err
-			}
-			headers.RetryAfter = value
-		}
-		response.Headers503 = &headers
 	}
 
 	return response, nil
@@ -15607,27 +21665,6 @@ func ParseGetOperatorResponse(rsp *http.Response) (*GetOperatorResponse, error) 
 			return nil, err
 		}
 		response.JSON200 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
-		var dest BadRequest
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON400 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
-		var dest NotFound
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON404 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
-		var dest Other
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSONDefault = &dest
 
 	}
 
@@ -15668,26 +21705,287 @@ func ParseGetPlacementResponse(rsp *http.Response) (*GetPlacementResponse, error
 		}
 		response.JSON200 = &dest
 
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
-		var dest BadRequest
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON400 = &dest
+	}
 
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
-		var dest Problem
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON409 = &dest
+	return response, nil
+}
 
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
-		var dest Other
+// ParseListPoliciesResponse parses an HTTP response from a ListPoliciesWithResponse call
+func ParseListPoliciesResponse(rsp *http.Response) (*ListPoliciesResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &ListPoliciesResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest PolicyList
 		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
 			return nil, err
 		}
-		response.ApplicationProblemJSONDefault = &dest
+		response.JSON200 = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParseDeletePolicyResponse parses an HTTP response from a DeletePolicyWithResponse call
+func ParseDeletePolicyResponse(rsp *http.Response) (*DeletePolicyResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &DeletePolicyResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	return response, nil
+}
+
+// ParseGetPolicyResponse parses an HTTP response from a GetPolicyWithResponse call
+func ParseGetPolicyResponse(rsp *http.Response) (*GetPolicyResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &GetPolicyResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest Policy
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParseSetPolicyResponse parses an HTTP response from a SetPolicyWithResponse call
+func ParseSetPolicyResponse(rsp *http.Response) (*SetPolicyResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &SetPolicyResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest Policy
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParseListQuotasResponse parses an HTTP response from a ListQuotasWithResponse call
+func ParseListQuotasResponse(rsp *http.Response) (*ListQuotasResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &ListQuotasResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest QuotaList
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParseDeleteQuotaResponse parses an HTTP response from a DeleteQuotaWithResponse call
+func ParseDeleteQuotaResponse(rsp *http.Response) (*DeleteQuotaResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &DeleteQuotaResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	return response, nil
+}
+
+// ParseGetQuotaResponse parses an HTTP response from a GetQuotaWithResponse call
+func ParseGetQuotaResponse(rsp *http.Response) (*GetQuotaResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &GetQuotaResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest Quota
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParseSetQuotaResponse parses an HTTP response from a SetQuotaWithResponse call
+func ParseSetQuotaResponse(rsp *http.Response) (*SetQuotaResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &SetQuotaResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest Quota
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParsePlanRecoveryResponse parses an HTTP response from a PlanRecoveryWithResponse call
+func ParsePlanRecoveryResponse(rsp *http.Response) (*PlanRecoveryResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &PlanRecoveryResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest RecoveryPlan
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParseEndSilenceResponse parses an HTTP response from a EndSilenceWithResponse call
+func ParseEndSilenceResponse(rsp *http.Response) (*EndSilenceResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &EndSilenceResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	return response, nil
+}
+
+// ParseBeginSilenceResponse parses an HTTP response from a BeginSilenceWithResponse call
+func ParseBeginSilenceResponse(rsp *http.Response) (*BeginSilenceResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &BeginSilenceResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest Silence
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParseGetSpaceResponse parses an HTTP response from a GetSpaceWithResponse call
+func ParseGetSpaceResponse(rsp *http.Response) (*GetSpaceResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &GetSpaceResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest Space
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
 
 	}
 
@@ -15715,13 +22013,6 @@ func ParseGetStatusResponse(rsp *http.Response) (*GetStatusResponse, error) {
 		}
 		response.JSON200 = &dest
 
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
-		var dest Other
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSONDefault = &dest
-
 	}
 
 	switch {
@@ -15735,6 +22026,84 @@ func ParseGetStatusResponse(rsp *http.Response) (*GetStatusResponse, error) {
 			headers.GravenRevision = value
 		}
 		response.Headers200 = &headers
+	}
+
+	return response, nil
+}
+
+// ParseListTargetsResponse parses an HTTP response from a ListTargetsWithResponse call
+func ParseListTargetsResponse(rsp *http.Response) (*ListTargetsResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &ListTargetsResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest TargetList
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParseListBackupsResponse parses an HTTP response from a ListBackupsWithResponse call
+func ParseListBackupsResponse(rsp *http.Response) (*ListBackupsResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &ListBackupsResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest BackupList
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParseClaimTransferResponse parses an HTTP response from a ClaimTransferWithResponse call
+func ParseClaimTransferResponse(rsp *http.Response) (*ClaimTransferResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &ClaimTransferResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest TransferClaim
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
 	}
 
 	return response, nil
@@ -15760,20 +22129,6 @@ func ParseListVolumesResponse(rsp *http.Response) (*ListVolumesResponse, error) 
 			return nil, err
 		}
 		response.JSON200 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
-		var dest BadRequest
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON400 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
-		var dest Other
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSONDefault = &dest
 
 	}
 
@@ -15821,62 +22176,6 @@ func ParseCreateVolumeResponse(rsp *http.Response) (*CreateVolumeResponse, error
 		}
 		response.JSON202 = &dest
 
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
-		var dest BadRequest
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON400 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
-		var dest NotFound
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON404 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
-		var dest Problem
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON409 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 412:
-		var dest PreconditionFailed
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON412 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 422:
-		var dest IdempotencyMismatch
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON422 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 429:
-		var dest TooManyJobs
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON429 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
-		var dest Unavailable
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON503 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
-		var dest Other
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSONDefault = &dest
-
 	}
 
 	switch {
@@ -15907,16 +22206,6 @@ func ParseCreateVolumeResponse(rsp *http.Response) (*CreateVolumeResponse, error
 			headers.Location = value
 		}
 		response.Headers202 = &headers
-	case rsp.StatusCode == 503:
-		var headers CreateVolumeResponse503Headers
-		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
-			var value int
-			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
-				return nil, err
-			}
-			headers.RetryAfter = value
-		}
-		response.Headers503 = &headers
 	}
 
 	return response, nil
@@ -15946,62 +22235,6 @@ func ParseDeleteVolumeResponse(rsp *http.Response) (*DeleteVolumeResponse, error
 	case rsp.StatusCode == 204:
 		break // No content-type
 
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
-		var dest BadRequest
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON400 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
-		var dest NotFound
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON404 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
-		var dest Problem
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON409 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 412:
-		var dest PreconditionFailed
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON412 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 422:
-		var dest IdempotencyMismatch
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON422 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 429:
-		var dest TooManyJobs
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON429 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
-		var dest Unavailable
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON503 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
-		var dest Other
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSONDefault = &dest
-
 	}
 
 	switch {
@@ -16015,16 +22248,6 @@ func ParseDeleteVolumeResponse(rsp *http.Response) (*DeleteVolumeResponse, error
 			headers.Location = value
 		}
 		response.Headers202 = &headers
-	case rsp.StatusCode == 503:
-		var headers DeleteVolumeResponse503Headers
-		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
-			var value int
-			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
-				return nil, err
-			}
-			headers.RetryAfter = value
-		}
-		response.Headers503 = &headers
 	}
 
 	return response, nil
@@ -16051,27 +22274,6 @@ func ParseGetVolumeResponse(rsp *http.Response) (*GetVolumeResponse, error) {
 		}
 		response.JSON200 = &dest
 
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
-		var dest BadRequest
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON400 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
-		var dest NotFound
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON404 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
-		var dest Other
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSONDefault = &dest
-
 	}
 
 	switch {
@@ -16097,6 +22299,62 @@ func ParseGetVolumeResponse(rsp *http.Response) (*GetVolumeResponse, error) {
 	return response, nil
 }
 
+// ParseUpdateVolumeResponse parses an HTTP response from a UpdateVolumeWithResponse call
+func ParseUpdateVolumeResponse(rsp *http.Response) (*UpdateVolumeResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &UpdateVolumeResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest Volume
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 202:
+		var dest Unfinished
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON202 = &dest
+
+	}
+
+	switch {
+	case rsp.StatusCode == 200:
+		var headers UpdateVolumeResponse200Headers
+		if values := rsp.Header.Values("ETag"); len(values) > 0 {
+			var value string
+			if err := runtime.BindStyledParameterWithOptions("simple", "ETag", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "string", Format: ""}); err != nil {
+				return nil, err
+			}
+			headers.ETag = value
+		}
+		response.Headers200 = &headers
+	case rsp.StatusCode == 202:
+		var headers UpdateVolumeResponse202Headers
+		if values := rsp.Header.Values("Location"); len(values) > 0 {
+			var value string
+			if err := runtime.BindStyledParameterWithOptions("simple", "Location", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "string", Format: ""}); err != nil {
+				return nil, err
+			}
+			headers.Location = value
+		}
+		response.Headers202 = &headers
+	}
+
+	return response, nil
+}
+
 // ParseVolumeArrivedResponse parses an HTTP response from a VolumeArrivedWithResponse call
 func ParseVolumeArrivedResponse(rsp *http.Response) (*VolumeArrivedResponse, error) {
 	bodyBytes, err := io.ReadAll(rsp.Body)
@@ -16110,58 +22368,82 @@ func ParseVolumeArrivedResponse(rsp *http.Response) (*VolumeArrivedResponse, err
 		HTTPResponse: rsp,
 	}
 
-	switch {
-	case rsp.StatusCode == 204:
-		break // No content-type
+	return response, nil
+}
 
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
-		var dest BadRequest
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON400 = &dest
+// ParseListVolumeBackupsResponse parses an HTTP response from a ListVolumeBackupsWithResponse call
+func ParseListVolumeBackupsResponse(rsp *http.Response) (*ListVolumeBackupsResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
 
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
-		var dest Problem
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON404 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
-		var dest Problem
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON409 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
-		var dest Unavailable
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON503 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
-		var dest Other
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSONDefault = &dest
-
+	response := &ListVolumeBackupsResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
 	}
 
 	switch {
-	case rsp.StatusCode == 503:
-		var headers VolumeArrivedResponse503Headers
-		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
-			var value int
-			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
-				return nil, err
-			}
-			headers.RetryAfter = value
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest BackupList
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
 		}
-		response.Headers503 = &headers
+		response.JSON200 = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParseGetVolumeClientsResponse parses an HTTP response from a GetVolumeClientsWithResponse call
+func ParseGetVolumeClientsResponse(rsp *http.Response) (*GetVolumeClientsResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &GetVolumeClientsResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest VolumeClients
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParseChangeVolumeClientResponse parses an HTTP response from a ChangeVolumeClientWithResponse call
+func ParseChangeVolumeClientResponse(rsp *http.Response) (*ChangeVolumeClientResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &ChangeVolumeClientResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest VolumeClients
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
 	}
 
 	return response, nil
@@ -16188,54 +22470,90 @@ func ParseChangeCopiesResponse(rsp *http.Response) (*ChangeCopiesResponse, error
 		}
 		response.JSON200 = &dest
 
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
-		var dest BadRequest
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON400 = &dest
+	}
 
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
-		var dest Problem
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON404 = &dest
+	return response, nil
+}
 
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
-		var dest Problem
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON409 = &dest
+// ParseMoveCopyResponse parses an HTTP response from a MoveCopyWithResponse call
+func ParseMoveCopyResponse(rsp *http.Response) (*MoveCopyResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
 
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
-		var dest Unavailable
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON503 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
-		var dest Other
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSONDefault = &dest
-
+	response := &MoveCopyResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
 	}
 
 	switch {
-	case rsp.StatusCode == 503:
-		var headers ChangeCopiesResponse503Headers
-		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
-			var value int
-			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
-				return nil, err
-			}
-			headers.RetryAfter = value
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 202:
+		var dest OperatorStatus
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
 		}
-		response.Headers503 = &headers
+		response.JSON202 = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParseSetCopyPolicyResponse parses an HTTP response from a SetCopyPolicyWithResponse call
+func ParseSetCopyPolicyResponse(rsp *http.Response) (*SetCopyPolicyResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &SetCopyPolicyResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	return response, nil
+}
+
+// ParseVolumeFlattenedResponse parses an HTTP response from a VolumeFlattenedWithResponse call
+func ParseVolumeFlattenedResponse(rsp *http.Response) (*VolumeFlattenedResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &VolumeFlattenedResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest VolumeFlattenedAnswer
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParseReserveGrowthResponse parses an HTTP response from a ReserveGrowthWithResponse call
+func ParseReserveGrowthResponse(rsp *http.Response) (*ReserveGrowthResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &ReserveGrowthResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
 	}
 
 	return response, nil
@@ -16262,47 +22580,6 @@ func ParseGetVolumeHostsResponse(rsp *http.Response) (*GetVolumeHostsResponse, e
 		}
 		response.JSON200 = &dest
 
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
-		var dest BadRequest
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON400 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
-		var dest NotFound
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON404 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
-		var dest Unavailable
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON503 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
-		var dest Other
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSONDefault = &dest
-
-	}
-
-	switch {
-	case rsp.StatusCode == 503:
-		var headers GetVolumeHostsResponse503Headers
-		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
-			var value int
-			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
-				return nil, err
-			}
-			headers.RetryAfter = value
-		}
-		response.Headers503 = &headers
 	}
 
 	return response, nil
@@ -16329,54 +22606,6 @@ func ParseListHostResponse(rsp *http.Response) (*ListHostResponse, error) {
 		}
 		response.JSON200 = &dest
 
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
-		var dest BadRequest
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON400 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
-		var dest NotFound
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON404 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
-		var dest Problem
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON409 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
-		var dest Unavailable
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON503 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
-		var dest Other
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSONDefault = &dest
-
-	}
-
-	switch {
-	case rsp.StatusCode == 503:
-		var headers ListHostResponse503Headers
-		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
-			var value int
-			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
-				return nil, err
-			}
-			headers.RetryAfter = value
-		}
-		response.Headers503 = &headers
 	}
 
 	return response, nil
@@ -16395,60 +22624,6 @@ func ParseReleaseHostResponse(rsp *http.Response) (*ReleaseHostResponse, error) 
 		HTTPResponse: rsp,
 	}
 
-	switch {
-	case rsp.StatusCode == 204:
-		break // No content-type
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
-		var dest BadRequest
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON400 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
-		var dest NotFound
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON404 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
-		var dest Problem
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON409 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
-		var dest Unavailable
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON503 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
-		var dest Other
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSONDefault = &dest
-
-	}
-
-	switch {
-	case rsp.StatusCode == 503:
-		var headers ReleaseHostResponse503Headers
-		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
-			var value int
-			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
-				return nil, err
-			}
-			headers.RetryAfter = value
-		}
-		response.Headers503 = &headers
-	}
-
 	return response, nil
 }
 
@@ -16465,58 +22640,124 @@ func ParseAnnounceGatewayResponse(rsp *http.Response) (*AnnounceGatewayResponse,
 		HTTPResponse: rsp,
 	}
 
-	switch {
-	case rsp.StatusCode == 204:
-		break // No content-type
+	return response, nil
+}
 
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
-		var dest BadRequest
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON400 = &dest
+// ParseRecordVolumeKeysResponse parses an HTTP response from a RecordVolumeKeysWithResponse call
+func ParseRecordVolumeKeysResponse(rsp *http.Response) (*RecordVolumeKeysResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
 
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
-		var dest NotFound
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON404 = &dest
+	response := &RecordVolumeKeysResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
 
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
-		var dest Problem
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON409 = &dest
+	return response, nil
+}
 
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
-		var dest Unavailable
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON503 = &dest
+// ParseRewrapVolumeKeysResponse parses an HTTP response from a RewrapVolumeKeysWithResponse call
+func ParseRewrapVolumeKeysResponse(rsp *http.Response) (*RewrapVolumeKeysResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
 
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
-		var dest Other
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSONDefault = &dest
-
+	response := &RewrapVolumeKeysResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
 	}
 
 	switch {
-	case rsp.StatusCode == 503:
-		var headers AnnounceGatewayResponse503Headers
-		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
-			var value int
-			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
-				return nil, err
-			}
-			headers.RetryAfter = value
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest WrappedKeys
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
 		}
-		response.Headers503 = &headers
+		response.JSON200 = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParseUnwrapVolumeKeysResponse parses an HTTP response from a UnwrapVolumeKeysWithResponse call
+func ParseUnwrapVolumeKeysResponse(rsp *http.Response) (*UnwrapVolumeKeysResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &UnwrapVolumeKeysResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest DataKeys
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParseGetVolumeLimitsResponse parses an HTTP response from a GetVolumeLimitsWithResponse call
+func ParseGetVolumeLimitsResponse(rsp *http.Response) (*GetVolumeLimitsResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &GetVolumeLimitsResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest VolumeLimits
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParseSetVolumeLimitsResponse parses an HTTP response from a SetVolumeLimitsWithResponse call
+func ParseSetVolumeLimitsResponse(rsp *http.Response) (*SetVolumeLimitsResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &SetVolumeLimitsResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest VolumeLimits
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
 	}
 
 	return response, nil
@@ -16543,55 +22784,6 @@ func ParseReplaceVolumeLogResponse(rsp *http.Response) (*ReplaceVolumeLogRespons
 		}
 		response.JSON201 = &dest
 
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
-		var dest BadRequest
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON400 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
-		var dest NotFound
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON404 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
-		var dest Problem
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON409 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 412:
-		var dest Problem
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON412 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 422:
-		var dest IdempotencyMismatch
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON422 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
-		var dest Unavailable
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON503 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
-		var dest Other
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSONDefault = &dest
-
 	}
 
 	switch {
@@ -16605,16 +22797,48 @@ func ParseReplaceVolumeLogResponse(rsp *http.Response) (*ReplaceVolumeLogRespons
 			headers.ETag = value
 		}
 		response.Headers201 = &headers
-	case rsp.StatusCode == 503:
-		var headers ReplaceVolumeLogResponse503Headers
-		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
-			var value int
-			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
-				return nil, err
-			}
-			headers.RetryAfter = value
+	}
+
+	return response, nil
+}
+
+// ParseUnmapVolumeResponse parses an HTTP response from a UnmapVolumeWithResponse call
+func ParseUnmapVolumeResponse(rsp *http.Response) (*UnmapVolumeResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &UnmapVolumeResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	return response, nil
+}
+
+// ParseMapVolumeResponse parses an HTTP response from a MapVolumeWithResponse call
+func ParseMapVolumeResponse(rsp *http.Response) (*MapVolumeResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &MapVolumeResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest Mapping
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
 		}
-		response.Headers503 = &headers
+		response.JSON200 = &dest
+
 	}
 
 	return response, nil
@@ -16633,60 +22857,6 @@ func ParseMoveVolumeResponse(rsp *http.Response) (*MoveVolumeResponse, error) {
 		HTTPResponse: rsp,
 	}
 
-	switch {
-	case rsp.StatusCode == 204:
-		break // No content-type
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
-		var dest BadRequest
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON400 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
-		var dest NotFound
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON404 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
-		var dest Problem
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON409 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
-		var dest Unavailable
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON503 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
-		var dest Other
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSONDefault = &dest
-
-	}
-
-	switch {
-	case rsp.StatusCode == 503:
-		var headers MoveVolumeResponse503Headers
-		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
-			var value int
-			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
-				return nil, err
-			}
-			headers.RetryAfter = value
-		}
-		response.Headers503 = &headers
-	}
-
 	return response, nil
 }
 
@@ -16703,65 +22873,166 @@ func ParseRenameVolumeResponse(rsp *http.Response) (*RenameVolumeResponse, error
 		HTTPResponse: rsp,
 	}
 
-	switch {
-	case rsp.StatusCode == 204:
-		break // No content-type
+	return response, nil
+}
 
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
-		var dest BadRequest
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON400 = &dest
+// ParseGetProtectionResponse parses an HTTP response from a GetProtectionWithResponse call
+func ParseGetProtectionResponse(rsp *http.Response) (*GetProtectionResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
 
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
-		var dest NotFound
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON404 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
-		var dest Problem
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON409 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 412:
-		var dest PreconditionFailed
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON412 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
-		var dest Unavailable
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON503 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
-		var dest Other
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSONDefault = &dest
-
+	response := &GetProtectionResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
 	}
 
 	switch {
-	case rsp.StatusCode == 503:
-		var headers RenameVolumeResponse503Headers
-		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
-			var value int
-			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
-				return nil, err
-			}
-			headers.RetryAfter = value
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest Protection
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
 		}
-		response.Headers503 = &headers
+		response.JSON200 = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParseSetProtectionResponse parses an HTTP response from a SetProtectionWithResponse call
+func ParseSetProtectionResponse(rsp *http.Response) (*SetProtectionResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &SetProtectionResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest Protection
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParseReportProtectionResponse parses an HTTP response from a ReportProtectionWithResponse call
+func ParseReportProtectionResponse(rsp *http.Response) (*ReportProtectionResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &ReportProtectionResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	return response, nil
+}
+
+// ParseUnpublishVolumeResponse parses an HTTP response from a UnpublishVolumeWithResponse call
+func ParseUnpublishVolumeResponse(rsp *http.Response) (*UnpublishVolumeResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &UnpublishVolumeResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	return response, nil
+}
+
+// ParsePublishVolumeResponse parses an HTTP response from a PublishVolumeWithResponse call
+func ParsePublishVolumeResponse(rsp *http.Response) (*PublishVolumeResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &PublishVolumeResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest Publication
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParseReportPublicationResponse parses an HTTP response from a ReportPublicationWithResponse call
+func ParseReportPublicationResponse(rsp *http.Response) (*ReportPublicationResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &ReportPublicationResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest PublicationOrders
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParseReconcileVolumeResponse parses an HTTP response from a ReconcileVolumeWithResponse call
+func ParseReconcileVolumeResponse(rsp *http.Response) (*ReconcileVolumeResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &ReconcileVolumeResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest Volume
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
 	}
 
 	return response, nil
@@ -16778,60 +23049,6 @@ func ParseReportVolumeResponse(rsp *http.Response) (*ReportVolumeResponse, error
 	response := &ReportVolumeResponse{
 		Body:         bodyBytes,
 		HTTPResponse: rsp,
-	}
-
-	switch {
-	case rsp.StatusCode == 204:
-		break // No content-type
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
-		var dest BadRequest
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON400 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
-		var dest Problem
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON404 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
-		var dest Problem
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON409 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
-		var dest Unavailable
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON503 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
-		var dest Other
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSONDefault = &dest
-
-	}
-
-	switch {
-	case rsp.StatusCode == 503:
-		var headers ReportVolumeResponse503Headers
-		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
-			var value int
-			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
-				return nil, err
-			}
-			headers.RetryAfter = value
-		}
-		response.Headers503 = &headers
 	}
 
 	return response, nil
@@ -16861,62 +23078,6 @@ func ParseResizeVolumeResponse(rsp *http.Response) (*ResizeVolumeResponse, error
 	case rsp.StatusCode == 204:
 		break // No content-type
 
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
-		var dest BadRequest
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON400 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
-		var dest NotFound
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON404 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
-		var dest Problem
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON409 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 412:
-		var dest PreconditionFailed
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON412 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 422:
-		var dest IdempotencyMismatch
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON422 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 429:
-		var dest TooManyJobs
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON429 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
-		var dest Unavailable
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON503 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
-		var dest Other
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSONDefault = &dest
-
 	}
 
 	switch {
@@ -16930,16 +23091,6 @@ func ParseResizeVolumeResponse(rsp *http.Response) (*ResizeVolumeResponse, error
 			headers.Location = value
 		}
 		response.Headers202 = &headers
-	case rsp.StatusCode == 503:
-		var headers ResizeVolumeResponse503Headers
-		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
-			var value int
-			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
-				return nil, err
-			}
-			headers.RetryAfter = value
-		}
-		response.Headers503 = &headers
 	}
 
 	return response, nil
@@ -16966,61 +23117,48 @@ func ParseRetireVolumeResponse(rsp *http.Response) (*RetireVolumeResponse, error
 		}
 		response.JSON200 = &dest
 
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
-		var dest BadRequest
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON400 = &dest
+	}
 
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
-		var dest NotFound
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON404 = &dest
+	return response, nil
+}
 
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
-		var dest Problem
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON409 = &dest
+// ParseRollbackVolumeResponse parses an HTTP response from a RollbackVolumeWithResponse call
+func ParseRollbackVolumeResponse(rsp *http.Response) (*RollbackVolumeResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
 
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 412:
-		var dest PreconditionFailed
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON412 = &dest
+	response := &RollbackVolumeResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
 
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
-		var dest Unavailable
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 202:
+		var dest Unfinished
 		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
 			return nil, err
 		}
-		response.ApplicationProblemJSON503 = &dest
+		response.JSON202 = &dest
 
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
-		var dest Other
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSONDefault = &dest
+	case rsp.StatusCode == 204:
+		break // No content-type
 
 	}
 
 	switch {
-	case rsp.StatusCode == 503:
-		var headers RetireVolumeResponse503Headers
-		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
-			var value int
-			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
+	case rsp.StatusCode == 202:
+		var headers RollbackVolumeResponse202Headers
+		if values := rsp.Header.Values("Location"); len(values) > 0 {
+			var value string
+			if err := runtime.BindStyledParameterWithOptions("simple", "Location", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "string", Format: ""}); err != nil {
 				return nil, err
 			}
-			headers.RetryAfter = value
+			headers.Location = value
 		}
-		response.Headers503 = &headers
+		response.Headers202 = &headers
 	}
 
 	return response, nil
@@ -17047,54 +23185,6 @@ func ParseNextSnapshotTaskResponse(rsp *http.Response) (*NextSnapshotTaskRespons
 		}
 		response.JSON200 = &dest
 
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
-		var dest BadRequest
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON400 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
-		var dest Problem
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON404 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
-		var dest Problem
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON409 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
-		var dest Unavailable
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON503 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
-		var dest Other
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSONDefault = &dest
-
-	}
-
-	switch {
-	case rsp.StatusCode == 503:
-		var headers NextSnapshotTaskResponse503Headers
-		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
-			var value int
-			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
-				return nil, err
-			}
-			headers.RetryAfter = value
-		}
-		response.Headers503 = &headers
 	}
 
 	return response, nil
@@ -17120,27 +23210,6 @@ func ParseListSnapshotsResponse(rsp *http.Response) (*ListSnapshotsResponse, err
 			return nil, err
 		}
 		response.JSON200 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
-		var dest BadRequest
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON400 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
-		var dest NotFound
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON404 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
-		var dest Other
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSONDefault = &dest
 
 	}
 
@@ -17191,62 +23260,6 @@ func ParseCreateSnapshotResponse(rsp *http.Response) (*CreateSnapshotResponse, e
 	case rsp.StatusCode == 204:
 		break // No content-type
 
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
-		var dest BadRequest
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON400 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
-		var dest NotFound
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON404 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
-		var dest Problem
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON409 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 412:
-		var dest PreconditionFailed
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON412 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 422:
-		var dest IdempotencyMismatch
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON422 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 429:
-		var dest TooManyJobs
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON429 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
-		var dest Unavailable
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON503 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
-		var dest Other
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSONDefault = &dest
-
 	}
 
 	switch {
@@ -17260,16 +23273,6 @@ func ParseCreateSnapshotResponse(rsp *http.Response) (*CreateSnapshotResponse, e
 			headers.Location = value
 		}
 		response.Headers202 = &headers
-	case rsp.StatusCode == 503:
-		var headers CreateSnapshotResponse503Headers
-		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
-			var value int
-			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
-				return nil, err
-			}
-			headers.RetryAfter = value
-		}
-		response.Headers503 = &headers
 	}
 
 	return response, nil
@@ -17299,62 +23302,6 @@ func ParseDeleteSnapshotResponse(rsp *http.Response) (*DeleteSnapshotResponse, e
 	case rsp.StatusCode == 204:
 		break // No content-type
 
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
-		var dest BadRequest
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON400 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
-		var dest NotFound
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON404 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
-		var dest Problem
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON409 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 412:
-		var dest PreconditionFailed
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON412 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 422:
-		var dest IdempotencyMismatch
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON422 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 429:
-		var dest TooManyJobs
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON429 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
-		var dest Unavailable
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON503 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
-		var dest Other
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSONDefault = &dest
-
 	}
 
 	switch {
@@ -17368,16 +23315,58 @@ func ParseDeleteSnapshotResponse(rsp *http.Response) (*DeleteSnapshotResponse, e
 			headers.Location = value
 		}
 		response.Headers202 = &headers
-	case rsp.StatusCode == 503:
-		var headers DeleteSnapshotResponse503Headers
-		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
-			var value int
-			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
-				return nil, err
-			}
-			headers.RetryAfter = value
+	}
+
+	return response, nil
+}
+
+// ParseGetSnapshotResponse parses an HTTP response from a GetSnapshotWithResponse call
+func ParseGetSnapshotResponse(rsp *http.Response) (*GetSnapshotResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &GetSnapshotResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest Snapshot
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
 		}
-		response.Headers503 = &headers
+		response.JSON200 = &dest
+
+	}
+
+	return response, nil
+}
+
+// ParseListSnapshotChangesResponse parses an HTTP response from a ListSnapshotChangesWithResponse call
+func ParseListSnapshotChangesResponse(rsp *http.Response) (*ListSnapshotChangesResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &ListSnapshotChangesResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest ExtentList
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
 	}
 
 	return response, nil
@@ -17394,67 +23383,6 @@ func ParseMoveVolumeStoreResponse(rsp *http.Response) (*MoveVolumeStoreResponse,
 	response := &MoveVolumeStoreResponse{
 		Body:         bodyBytes,
 		HTTPResponse: rsp,
-	}
-
-	switch {
-	case rsp.StatusCode == 204:
-		break // No content-type
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
-		var dest Problem
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON400 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
-		var dest NotFound
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON404 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
-		var dest Problem
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON409 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 412:
-		var dest PreconditionFailed
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON412 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
-		var dest Unavailable
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON503 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
-		var dest Other
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSONDefault = &dest
-
-	}
-
-	switch {
-	case rsp.StatusCode == 503:
-		var headers MoveVolumeStoreResponse503Headers
-		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
-			var value int
-			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
-				return nil, err
-			}
-			headers.RetryAfter = value
-		}
-		response.Headers503 = &headers
 	}
 
 	return response, nil

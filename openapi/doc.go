@@ -1,5 +1,5 @@
 // Package openapi holds the control plane's API contract, openapi.yaml, and the
-// code that is generated from it: types, the server's interface and the Go client.
+// code that is generated from it: the types and the Go client.
 //
 // # What it promises
 //
@@ -8,9 +8,9 @@
 // member whose absence differs from its zero value is a pointer, or its comment says
 // otherwise. Other optional members are left out of the JSON when they are zero.
 //
-// The interfaces ClientInterface, ClientWithResponsesInterface, ServerInterface and
-// StrictServerInterface never gain a method. Operations that are added after release 0.7.0
-// get their client and server interfaces in a subpackage for each release; their types are here.
+// A response has a decoded member, such as JSON200, for each status of success. [Check] turns every other response into
+// an error. ClientInterface and ClientWithResponsesInterface gain a method with each new operation, so embed them if
+// you implement them.
 //
 // # What it assumes
 //

@@ -3,7 +3,6 @@ package openapi
 import _ "embed"
 
 //go:generate go tool -modfile=../tools/go.mod oapi-codegen -config types.cfg.yaml openapi.yaml
-//go:generate go tool -modfile=../tools/go.mod oapi-codegen -config server.cfg.yaml openapi.yaml
 //go:generate go tool -modfile=../tools/go.mod oapi-codegen -config client.cfg.yaml openapi.yaml
 
 //go:embed openapi.yaml

@@ -3,7 +3,6 @@ output: types.gen.go
 generate:
   models: true
 output-options:
-  overlay: {path: released.overlay.yaml}
   prefer-skip-optional-pointer: true
   prefer-skip-optional-pointer-with-omitzero: true
   skip-prune: true

@@ -7877,10 +7877,24 @@ type UploadVolumeParams struct {
 	IfNoneMatch string `json:"If-None-Match,omitempty,omitzero"`
 }
 
+// SetCopyPolicyParams defines parameters for SetCopyPolicy.
+type SetCopyPolicyParams struct {
+	// IfMatch An `ETag`, or up to 16 separated by commas: the write is made only if the object's version is one of them. `*` matches
+	// every version; a weak tag (`W/"42"`) matches none.
+	IfMatch *IfMatch `json:"If-Match,omitempty"`
+}
+
 // GetVolumeHostsParams defines parameters for GetVolumeHosts.
 type GetVolumeHostsParams struct {
 	// Known A `version` that the client has. The server waits for a different version, for up to 20 seconds.
 	Known string `form:"known,omitempty" json:"known,omitempty,omitzero"`
+}
+
+// SetVolumeLimitsParams defines parameters for SetVolumeLimits.
+type SetVolumeLimitsParams struct {
+	// IfMatch An `ETag`, or up to 16 separated by commas: the write is made only if the object's version is one of them. `*` matches
+	// every version; a weak tag (`W/"42"`) matches none.
+	IfMatch *IfMatch `json:"If-Match,omitempty"`
 }
 
 // ReplaceVolumeLogParams defines parameters for ReplaceVolumeLog.
@@ -7891,10 +7905,40 @@ type ReplaceVolumeLogParams struct {
 	IdempotencyKey *IdempotencyKey `json:"Idempotency-Key,omitempty"`
 }
 
+// RenameVolumeParams defines parameters for RenameVolume.
+type RenameVolumeParams struct {
+	// IfMatch An `ETag`, or up to 16 separated by commas: the write is made only if the object's version is one of them. `*` matches
+	// every version; a weak tag (`W/"42"`) matches none.
+	IfMatch *IfMatch `json:"If-Match,omitempty"`
+}
+
+// SetProtectionParams defines parameters for SetProtection.
+type SetProtectionParams struct {
+	// IfMatch An `ETag`, or up to 16 separated by commas: the write is made only if the object's version is one of them. `*` matches
+	// every version; a weak tag (`W/"42"`) matches none.
+	IfMatch *IfMatch `json:"If-Match,omitempty"`
+}
+
 // UnpublishVolumeParams defines parameters for UnpublishVolume.
 type UnpublishVolumeParams struct {
 	// Force Evict the clients.
 	Force bool `form:"force,omitempty" json:"force,omitempty,omitzero"`
+}
+
+// ResizeVolumeParams defines parameters for ResizeVolume.
+type ResizeVolumeParams struct {
+	// Prefer `wait=N` has the server wait up to N seconds for the job's end (RFC 7240); the server may answer sooner. `respond-async`
+	// alone means `wait=0`.
+	Prefer *Prefer `json:"Prefer,omitempty"`
+
+	// IdempotencyKey A string that the client chooses for this request. Repeating the request with the same key within an hour returns
+	// the first answer again; another request with the same key is refused. A key in double quotes is the same key.
+	// Each authenticated client has its own keys.
+	IdempotencyKey *IdempotencyKey `json:"Idempotency-Key,omitempty"`
+
+	// IfMatch An `ETag`, or up to 16 separated by commas: the write is made only if the object's version is one of them. `*` matches
+	// every version; a weak tag (`W/"42"`) matches none.
+	IfMatch *IfMatch `json:"If-Match,omitempty"`
 }
 
 // RetireVolumeParams defines parameters for RetireVolume.
@@ -7922,6 +7966,18 @@ type RollbackVolumeParams struct {
 
 // CreateSnapshotParams defines parameters for CreateSnapshot.
 type CreateSnapshotParams struct {
+	// Prefer `wait=N` has the server wait up to N seconds for the job's end (RFC 7240); the server may answer sooner. `respond-async`
+	// alone means `wait=0`.
+	Prefer *Prefer `json:"Prefer,omitempty"`
+
+	// IdempotencyKey A string that the client chooses for this request. Repeating the request with the same key within an hour returns
+	// the first answer again; another request with the same key is refused. A key in double quotes is the same key.
+	// Each authenticated client has its own keys.
+	IdempotencyKey *IdempotencyKey `json:"Idempotency-Key,omitempty"`
+}
+
+// DeleteSnapshotParams defines parameters for DeleteSnapshot.
+type DeleteSnapshotParams struct {
 	// Prefer `wait=N` has the server wait up to N seconds for the job's end (RFC 7240); the server may answer sooner. `respond-async`
 	// alone means `wait=0`.
 	Prefer *Prefer `json:"Prefer,omitempty"`

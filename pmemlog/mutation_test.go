@@ -25,7 +25,6 @@ func watched() map[string]string {
 		"zero.go:device.zero#1":               "^TestCreateSyncsAsItZeroes$",
 		"device.go:device.confirm#1":          "^TestSyncTellsABadPlaceFromAFailedMedium$",
 		"device.go:device.confirm#2":          "^TestFileSystemThatHasShutDown$/pmem",
-		"media/memory.go:PMem.PersistOne#1":   "^TestPersistOne$",
 		"media/memory.go:PMem.SyncFile#1":     "^TestFileSystemThatHasShutDown$/pmem",
 		"media/mapping.go:mapping.SyncFile#1": "^TestFileSystemThatHasShutDown$/pmem",
 		"media/file.go:File.Sync#1":           "^TestSubmittedSyncIsWritten$",

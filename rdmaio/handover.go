@@ -138,15 +138,3 @@ func (i *Inbox) standBy() {
 		}
 	}
 }
-
-// Lends is CallersReceive.
-//
-// Deprecated: use CallersReceive.
-func (i *Inbox) Lends() bool { return i.CallersReceive() }
-
-// Lend is HandOver.
-//
-// Deprecated: use HandOver.
-func (i *Inbox) Lend(socket syscall.RawConn, receive func(ended bool)) (back <-chan struct{}, take func(), err error) {
-	return i.HandOver(socket, receive)
-}

@@ -11,10 +11,7 @@ import (
 	"github.com/getkin/kin-openapi/routers"
 	"golang.org/x/time/rate"
 
-	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/openapi/manageops"
-	"github.com/gravenio/graven/openapi/volumeops"
-	"github.com/gravenio/graven/server/internal/ops12"
+	"github.com/gravenio/graven/server/internal/api"
 )
 
 // Limits of the audit records about refused requests of one host, so that a client can't
@@ -139,7 +136,7 @@ func outcome(status int) string {
 }
 
 // keepAuditAttrs keeps the attributes of the decoded request for its audit record.
-func keepAuditAttrs(next openapi.StrictHandlerFunc, _ string) openapi.StrictHandlerFunc {
+func keepAuditAttrs(next api.StrictHandlerFunc, _ string) api.StrictHandlerFunc {
 	return func(ctx context.Context, w http.ResponseWriter, r *http.Request, request any) (any, error) {
 		infoOf(r).auditAttrs = auditAttrs(request)
 		return next(ctx, w, r, request)
@@ -150,41 +147,41 @@ func keepAuditAttrs(next openapi.StrictHandlerFunc, _ string) openapi.StrictHand
 // fields, and never secrets.
 func auditAttrs(request any) []slog.Attr {
 	switch q := request.(type) {
-	case openapi.CreateLogRequestObject:
+	case api.CreateLogRequestObject:
 		return []slog.Attr{slog.String("name", q.Body.Name), slog.Int("replicas", int(q.Body.Replicas)), slog.Int64("capacity_bytes", q.Body.CapacityBytes)}
-	case volumeops.CreateJobRequestObject:
+	case api.CreateJobRequestObject:
 		return []slog.Attr{slog.String("kind", clip(string(q.Body.Kind))), slog.String("name", q.Body.Volume), slog.String("snapshot", q.Body.Snapshot), slog.Int64("size_bytes", q.Body.SizeBytes)}
-	case volumeops.CancelJobRequestObject:
+	case api.CancelJobRequestObject:
 		return []slog.Attr{slog.Bool("abandon", q.Params.Abandon)}
-	case openapi.CreateVolumeRequestObject:
+	case api.CreateVolumeRequestObject:
 		return []slog.Attr{slog.String("name", q.Body.Name), slog.Int64("size_bytes", q.Body.SizeBytes)}
-	case manageops.UpdateVolumeRequestObject:
+	case api.UpdateVolumeRequestObject:
 		return []slog.Attr{slog.String("changes", clip(string(encoded(q.Body))))}
-	case ops12.MapVolumeRequestObject:
+	case api.MapVolumeRequestObject:
 		return []slog.Attr{slog.String("host_nqn", q.Body.HostNqn), slog.Bool("no_key", q.Body.NoKey)}
-	case openapi.CreateSnapshotRequestObject:
+	case api.CreateSnapshotRequestObject:
 		return []slog.Attr{slog.String("name", q.Body.Name)}
-	case openapi.ReplaceVolumeLogRequestObject:
+	case api.ReplaceVolumeLogRequestObject:
 		return []slog.Attr{slog.String("log_id", q.Body.LogID)}
-	case openapi.ResizeVolumeRequestObject:
+	case api.ResizeVolumeRequestObject:
 		return []slog.Attr{slog.Int64("size_bytes", q.Body.SizeBytes)}
-	case openapi.MoveVolumeRequestObject:
+	case api.MoveVolumeRequestObject:
 		return []slog.Attr{slog.String("store", q.Body.URL)}
-	case openapi.OpenLogRequestObject:
+	case api.OpenLogRequestObject:
 		return []slog.Attr{slog.Bool("takeover", q.Body.Takeover), slog.Bool("recovering", q.Body.Recovering), slog.Int64("min_epoch", q.Body.MinEpoch)}
-	case openapi.DeleteDaemonRequestObject:
+	case api.DeleteDaemonRequestObject:
 		return []slog.Attr{slog.Bool("lost", deref(q.Params.Lost)), slog.Bool("accept_data_loss", deref(q.Params.AcceptDataLoss))}
-	case openapi.RegisterDaemonRequestObject:
+	case api.RegisterDaemonRequestObject:
 		return []slog.Attr{slog.String("pool_id", q.Body.PoolID), slog.Int64("incarnation", q.Body.Incarnation)}
-	case openapi.StartReplacementRequestObject:
+	case api.StartReplacementRequestObject:
 		return []slog.Attr{slog.String("replica", q.Body.Replica), slog.String("to", q.Body.To)}
-	case openapi.SetOperatorLimitsRequestObject:
+	case api.SetOperatorLimitsRequestObject:
 		return []slog.Attr{
 			slog.Int64("grace_seconds", q.Body.GraceSeconds), slog.Int64("timeout_seconds", q.Body.TimeoutSeconds),
 			slog.Int("per_daemon", int(q.Body.PerDaemon)), slog.Int("cluster", int(q.Body.Cluster)),
 			slog.Int("max_down_percent", int(q.Body.MaxDownPercent)), slog.Int64("scrub_every_seconds", q.Body.ScrubEverySeconds),
 		}
-	case openapi.RecordLogEventRequestObject:
+	case api.RecordLogEventRequestObject:
 		return []slog.Attr{slog.String("kind", string(q.Body.Kind))}
 	}
 	return nil

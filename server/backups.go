@@ -9,20 +9,20 @@ import (
 	"github.com/gravenio/graven/internal/network/transfer"
 	"github.com/gravenio/graven/internal/volumes/spec"
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/openapi/manageops"
+	"github.com/gravenio/graven/server/internal/api"
 )
 
 // maxBackupList limits an agent's list, in bytes. It has room for about 200,000 backups.
 const maxBackupList = 96 << 20
 
-func (s manageOps) ListBackups(
-	ctx context.Context, r manageops.ListBackupsRequestObject,
-) (manageops.ListBackupsResponseObject, error) {
+func (s *Server) ListBackups(
+	ctx context.Context, r api.ListBackupsRequestObject,
+) (api.ListBackupsResponseObject, error) {
 	p := identity.From(ctx)
 	list, err := s.listBackups(ctx, transfer.Request{
 		Target: r.Target, Volume: r.Params.Volume, Client: p.Name, Groups: p.Groups, Admin: p.Is(identity.RoleAdmin),
 	})
-	return manageops.ListBackups200JSONResponse(list), err
+	return api.ListBackups200JSONResponse(list), err
 }
 
 // listBackups has an agent list a target.

@@ -4,12 +4,14 @@ import (
 	"context"
 
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/openapi/volumeops"
+	"github.com/gravenio/graven/server/internal/api"
 	"github.com/gravenio/graven/store"
 )
 
-// ReportStore implements openapi.StrictServerInterface.
-func (s *Server) ReportStore(ctx context.Context, r openapi.ReportStoreRequestObject) (openapi.ReportStoreResponseObject, error) {
+// ReportStore implements api.StrictServerInterface.
+func (s *Server) ReportStore(
+	ctx context.Context, r api.ReportStoreRequestObject,
+) (api.ReportStoreResponseObject, error) {
 	b := r.Body
 	copies := make([]store.StoredCopy, len(b.Copies))
 	for i, c := range b.Copies {
@@ -40,14 +42,16 @@ func (s *Server) ReportStore(ctx context.Context, r openapi.ReportStoreRequestOb
 	for i, a := range got.Audit {
 		audit[i] = openapi.CopyAudit{CopyID: a.CopyID, Round: a.Round, Checkpoint: a.Checkpoint, LastSegment: a.LastSegment, Clones: a.Clones, Prune: a.Prune, Spread: a.Spread}
 	}
-	return openapi.ReportStore200JSONResponse{
+	return api.ReportStore200JSONResponse{
 		Remove: convert[string](got.Remove), Tend: convert[string](got.Tend), Test: test, Audit: audit, ReportEverySeconds: got.ReportEvery.Seconds(),
 		Describe: s.toDescribe(b), SeveralDisks: got.SeveralDisks, MaxFillPercent: int32(got.MaxFillPercent),
 	}, nil
 }
 
-// ChangeCopies implements openapi.StrictServerInterface.
-func (s *Server) ChangeCopies(ctx context.Context, r openapi.ChangeCopiesRequestObject) (openapi.ChangeCopiesResponseObject, error) {
+// ChangeCopies implements api.StrictServerInterface.
+func (s *Server) ChangeCopies(
+	ctx context.Context, r api.ChangeCopiesRequestObject,
+) (api.ChangeCopiesResponseObject, error) {
 	b := r.Body
 	got, err := s.store.ChangeCopies(ctx, r.Volume, store.ChangeCopiesRequest{
 		Writer: store.WriterRef{WriterID: b.WriterID, Epoch: uint64(b.Epoch), Nonce: b.Nonce, ClientKey: clientKey(ctx, b.ClientKey)},
@@ -61,30 +65,32 @@ func (s *Server) ChangeCopies(ctx context.Context, r openapi.ChangeCopiesRequest
 	for _, p := range got.Parts {
 		parts = append(parts, openapi.GrantedPart{VolumeID: p.VolumeID, PartID: p.PartID, Number: p.Number, Pending: p.Pending, Copies: volumeCopies(p.Copies), Grant: p.Grant})
 	}
-	return openapi.ChangeCopies200JSONResponse{
+	return api.ChangeCopies200JSONResponse{
 		Number: got.Number, WantedCopies: int32(got.Wanted), MinCopies: int32(got.MinCopies), Copies: volumeCopies(got.Copies), Origins: volumeCopies(got.Origins),
 		Parts: parts, PartBytes: got.PartBytes, NoDisk: got.NoDisk, Grant: got.Grant, Retired: retired(s.store.View().KeptFor(r.Volume)),
 	}, nil
 }
 
-// MoveCopy implements volumeops.StrictServerInterface.
-func (s volumeOps) MoveCopy(ctx context.Context, r volumeops.MoveCopyRequestObject) (volumeops.MoveCopyResponseObject, error) {
+// MoveCopy implements api.StrictServerInterface.
+func (s *Server) MoveCopy(ctx context.Context, r api.MoveCopyRequestObject) (api.MoveCopyResponseObject, error) {
 	task, err := s.store.MoveCopy(ctx, r.Volume, r.Body.From, r.Body.To)
 	if err != nil {
 		return nil, err
 	}
-	return volumeops.MoveCopy202JSONResponse(operator(task)), nil
+	return api.MoveCopy202JSONResponse(operator(task)), nil
 }
 
-// SetCopyPolicy implements volumeops.StrictServerInterface.
-func (s volumeOps) SetCopyPolicy(ctx context.Context, r volumeops.SetCopyPolicyRequestObject) (volumeops.SetCopyPolicyResponseObject, error) {
+// SetCopyPolicy implements api.StrictServerInterface.
+func (s *Server) SetCopyPolicy(
+	ctx context.Context, r api.SetCopyPolicyRequestObject,
+) (api.SetCopyPolicyResponseObject, error) {
 	err := s.ifUnchanged(ctx, r.Volume, func(ctx context.Context, id string) error {
 		return s.store.SetCopyPolicy(ctx, id, store.CopyPolicy{Copies: int(r.Body.Copies), Locality: r.Body.Locality})
 	})
 	if err != nil {
 		return nil, err
 	}
-	return volumeops.SetCopyPolicy204Response{}, nil
+	return api.SetCopyPolicy204Response{}, nil
 }
 
 func volumeCopies(cs []store.VolumeCopy) []openapi.VolumeCopy {
@@ -103,12 +109,14 @@ func volumeCopies(cs []store.VolumeCopy) []openapi.VolumeCopy {
 	return out
 }
 
-// RemoveStoredCopy implements openapi.StrictServerInterface.
-func (s *Server) RemoveStoredCopy(ctx context.Context, r openapi.RemoveStoredCopyRequestObject) (openapi.RemoveStoredCopyResponseObject, error) {
+// RemoveStoredCopy implements api.StrictServerInterface.
+func (s *Server) RemoveStoredCopy(
+	ctx context.Context, r api.RemoveStoredCopyRequestObject,
+) (api.RemoveStoredCopyResponseObject, error) {
 	if err := s.store.RemoveCopy(ctx, r.DaemonID, r.CopyID); err != nil {
 		return nil, err
 	}
-	return openapi.RemoveStoredCopy204Response{}, nil
+	return api.RemoveStoredCopy204Response{}, nil
 }
 
 // defaultStore returns where clients create volumes when the user names no store.

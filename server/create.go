@@ -13,6 +13,7 @@ import (
 
 	"github.com/cenkalti/backoff/v5"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/server/internal/api"
 	"github.com/gravenio/graven/store"
 	"github.com/gravenio/graven/store/placement"
 )
@@ -23,8 +24,8 @@ const (
 	createTries = 12
 )
 
-// CreateLog implements openapi.StrictServerInterface.
-func (s *Server) CreateLog(ctx context.Context, r openapi.CreateLogRequestObject) (openapi.CreateLogResponseObject, error) {
+// CreateLog implements api.StrictServerInterface.
+func (s *Server) CreateLog(ctx context.Context, r api.CreateLogRequestObject) (api.CreateLogResponseObject, error) {
 	c, err := newCreate(*r.Body, deref(r.Params.IdempotencyKey))
 	if err != nil {
 		return nil, err
@@ -42,9 +43,9 @@ func (s *Server) CreateLog(ctx context.Context, r openapi.CreateLogRequestObject
 	if now, ok := s.store.View().Log(l.LogID); ok {
 		l = &now
 	}
-	return openapi.CreateLog201JSONResponse{
+	return api.CreateLog201JSONResponse{
 		Body:    log(l),
-		Headers: openapi.CreateLog201ResponseHeaders{ETag: s.etag(l.ModRevision), Location: "/v1/logs/" + l.Name},
+		Headers: api.CreateLog201ResponseHeaders{ETag: s.etag(l.ModRevision), Location: "/v1/logs/" + l.Name},
 	}, nil
 }
 

@@ -5,31 +5,31 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/openapi/manageops"
+	"github.com/gravenio/graven/server/internal/api"
 	"github.com/gravenio/graven/store"
 )
 
 // maxMaintained limits the daemons in maintenance that a status lists.
 const maxMaintained = 256
 
-func (s manageOps) BeginMaintenance(
-	ctx context.Context, r manageops.BeginMaintenanceRequestObject,
-) (manageops.BeginMaintenanceResponseObject, error) {
+func (s *Server) BeginMaintenance(
+	ctx context.Context, r api.BeginMaintenanceRequestObject,
+) (api.BeginMaintenanceResponseObject, error) {
 	d, err := s.store.SetMaintenance(ctx, r.DaemonID, time.Duration(r.Body.Seconds)*time.Second)
 	if err != nil {
 		return nil, err
 	}
-	return manageops.BeginMaintenance200JSONResponse(daemon(d)), nil
+	return api.BeginMaintenance200JSONResponse(daemon(d)), nil
 }
 
-func (s manageOps) EndMaintenance(
-	ctx context.Context, r manageops.EndMaintenanceRequestObject,
-) (manageops.EndMaintenanceResponseObject, error) {
+func (s *Server) EndMaintenance(
+	ctx context.Context, r api.EndMaintenanceRequestObject,
+) (api.EndMaintenanceResponseObject, error) {
 	d, err := s.store.SetMaintenance(ctx, r.DaemonID, 0)
 	if err != nil {
 		return nil, err
 	}
-	return manageops.EndMaintenance200JSONResponse(daemon(d)), nil
+	return api.EndMaintenance200JSONResponse(daemon(d)), nil
 }
 
 // maintained returns those of the daemons that are in maintenance.

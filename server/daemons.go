@@ -7,11 +7,12 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/server/internal/api"
 	"github.com/gravenio/graven/store"
 )
 
-// ListDaemons implements openapi.StrictServerInterface.
-func (s *Server) ListDaemons(_ context.Context, r openapi.ListDaemonsRequestObject) (openapi.ListDaemonsResponseObject, error) {
+// ListDaemons implements api.StrictServerInterface.
+func (s *Server) ListDaemons(_ context.Context, r api.ListDaemonsRequestObject) (api.ListDaemonsResponseObject, error) {
 	want, err := selectors(r.Params.Label)
 	if err != nil {
 		return nil, err
@@ -26,9 +27,9 @@ func (s *Server) ListDaemons(_ context.Context, r openapi.ListDaemonsRequestObje
 	for i := range items {
 		body.Items[i] = daemon(&items[i])
 	}
-	return openapi.ListDaemons200JSONResponse{
+	return api.ListDaemons200JSONResponse{
 		Body:    body,
-		Headers: openapi.ListDaemons200ResponseHeaders{GravenRevision: s.generation().encode(rev)},
+		Headers: api.ListDaemons200ResponseHeaders{GravenRevision: s.generation().encode(rev)},
 	}, nil
 }
 
@@ -62,8 +63,10 @@ func daemonFilters(p *openapi.ListDaemonsParams, labels map[string]string) []str
 	return tags
 }
 
-// RegisterDaemon implements openapi.StrictServerInterface.
-func (s *Server) RegisterDaemon(ctx context.Context, r openapi.RegisterDaemonRequestObject) (openapi.RegisterDaemonResponseObject, error) {
+// RegisterDaemon implements api.StrictServerInterface.
+func (s *Server) RegisterDaemon(
+	ctx context.Context, r api.RegisterDaemonRequestObject,
+) (api.RegisterDaemonResponseObject, error) {
 	b := r.Body
 	ttl, err := leaseTTL(b.LeaseTTLSeconds)
 	if err != nil {
@@ -94,15 +97,17 @@ func (s *Server) RegisterDaemon(ctx context.Context, r openapi.RegisterDaemonReq
 			ReplicaID: v.ReplicaID, LogID: v.LogID, Action: openapi.ReplicaVerdictAction(v.Verdict), SetVersion: int64(v.SetVersion),
 		}
 	}
-	return openapi.RegisterDaemon200JSONResponse{
+	return api.RegisterDaemon200JSONResponse{
 		LeaseTTLSeconds: wholeSeconds(got.LeaseTTL), RenewEverySeconds: got.RenewEvery.Seconds(),
 		ClusterID: got.ClusterID, Grants: grantRules(&got.Grants), EtcdMark: etcdMark(got.Mark),
 		Replicas: verdicts, Missing: convert[string](got.Missing),
 	}, nil
 }
 
-// HeartbeatDaemon implements openapi.StrictServerInterface.
-func (s *Server) HeartbeatDaemon(ctx context.Context, r openapi.HeartbeatDaemonRequestObject) (openapi.HeartbeatDaemonResponseObject, error) {
+// HeartbeatDaemon implements api.StrictServerInterface.
+func (s *Server) HeartbeatDaemon(
+	ctx context.Context, r api.HeartbeatDaemonRequestObject,
+) (api.HeartbeatDaemonResponseObject, error) {
 	b := r.Body
 	got, err := s.store.Heartbeat(ctx, store.HeartbeatRequest{
 		DaemonID: r.DaemonID, Incarnation: uint64(b.Incarnation), Free: b.FreeBytes,
@@ -116,7 +121,7 @@ func (s *Server) HeartbeatDaemon(ctx context.Context, r openapi.HeartbeatDaemonR
 	if err != nil {
 		return nil, err
 	}
-	answer := openapi.HeartbeatDaemon200JSONResponse{
+	answer := api.HeartbeatDaemon200JSONResponse{
 		LeaseTTLSeconds: wholeSeconds(got.LeaseTTL), RenewEverySeconds: got.RenewEvery.Seconds(),
 		Operators: assignments(got.Steps), NewReplicas: newReplicas(got.NewReplicas), Grants: grantRules(&got.Grants), EtcdMark: etcdMark(got.Mark),
 		Untried: untried(got.Untried), AuditRound: got.AuditRound,
@@ -127,7 +132,7 @@ func (s *Server) HeartbeatDaemon(ctx context.Context, r openapi.HeartbeatDaemonR
 	if err := s.store.Leave(ctx, r.DaemonID, uint64(b.Incarnation)); err != nil {
 		return nil, err
 	}
-	return openapi.HeartbeatDaemon200JSONResponse{Operators: []openapi.Operator{}}, nil
+	return api.HeartbeatDaemon200JSONResponse{Operators: []openapi.Operator{}}, nil
 }
 
 func untried(ds []store.UntriedDaemon) []openapi.UntriedDaemon {
@@ -138,22 +143,27 @@ func untried(ds []store.UntriedDaemon) []openapi.UntriedDaemon {
 	return out
 }
 
-// GetDaemon implements openapi.StrictServerInterface.
-func (s *Server) GetDaemon(_ context.Context, r openapi.GetDaemonRequestObject) (openapi.GetDaemonResponseObject, error) {
+// GetDaemon implements api.StrictServerInterface.
+func (s *Server) GetDaemon(_ context.Context, r api.GetDaemonRequestObject) (api.GetDaemonResponseObject, error) {
 	view := s.store.View()
 	rev := view.Revision()
 	d, ok := view.Daemon(r.DaemonID)
 	if !ok {
 		return nil, &notFoundError{"daemon", r.DaemonID}
 	}
-	return openapi.GetDaemon200JSONResponse{
-		Body:    daemon(&d),
-		Headers: openapi.GetDaemon200ResponseHeaders{ETag: s.etag(d.ModRevision), GravenRevision: s.generation().encode(rev)},
+	return api.GetDaemon200JSONResponse{
+		Body: daemon(&d),
+		Headers: api.GetDaemon200ResponseHeaders{
+			ETag:           s.etag(d.ModRevision),
+			GravenRevision: s.generation().encode(rev),
+		},
 	}, nil
 }
 
-// DeleteDaemon implements openapi.StrictServerInterface.
-func (s *Server) DeleteDaemon(ctx context.Context, r openapi.DeleteDaemonRequestObject) (openapi.DeleteDaemonResponseObject, error) {
+// DeleteDaemon implements api.StrictServerInterface.
+func (s *Server) DeleteDaemon(
+	ctx context.Context, r api.DeleteDaemonRequestObject,
+) (api.DeleteDaemonResponseObject, error) {
 	if err := s.wantNoHost(ctx, r); err != nil {
 		return nil, err
 	}
@@ -166,13 +176,13 @@ func (s *Server) DeleteDaemon(ctx context.Context, r openapi.DeleteDaemonRequest
 	if err != nil {
 		return nil, err
 	}
-	return openapi.DeleteDaemon204Response{}, nil
+	return api.DeleteDaemon204Response{}, nil
 }
 
 var errDaemonOfHost = errors.New("its host would keep its certificates, and its seat in etcd")
 
 // wantNoHost refuses to delete the daemon of a host that would stay in `graven cluster`.
-func (s *Server) wantNoHost(ctx context.Context, r openapi.DeleteDaemonRequestObject) error {
+func (s *Server) wantNoHost(ctx context.Context, r api.DeleteDaemonRequestObject) error {
 	if deref(r.Params.RemovesHost) {
 		return nil
 	}
@@ -187,25 +197,29 @@ func (s *Server) wantNoHost(ctx context.Context, r openapi.DeleteDaemonRequestOb
 		r.DaemonID, errDaemonOfHost, host)
 }
 
-// DrainDaemon implements openapi.StrictServerInterface.
-func (s *Server) DrainDaemon(ctx context.Context, r openapi.DrainDaemonRequestObject) (openapi.DrainDaemonResponseObject, error) {
+// DrainDaemon implements api.StrictServerInterface.
+func (s *Server) DrainDaemon(
+	ctx context.Context, r api.DrainDaemonRequestObject,
+) (api.DrainDaemonResponseObject, error) {
 	d, err := s.setDraining(ctx, r.DaemonID, true, r.Params.IfMatch)
 	if err != nil {
 		return nil, err
 	}
-	return openapi.DrainDaemon200JSONResponse{
-		Body: daemon(d), Headers: openapi.DrainDaemon200ResponseHeaders{ETag: s.etag(d.ModRevision)},
+	return api.DrainDaemon200JSONResponse{
+		Body: daemon(d), Headers: api.DrainDaemon200ResponseHeaders{ETag: s.etag(d.ModRevision)},
 	}, nil
 }
 
-// UndrainDaemon implements openapi.StrictServerInterface.
-func (s *Server) UndrainDaemon(ctx context.Context, r openapi.UndrainDaemonRequestObject) (openapi.UndrainDaemonResponseObject, error) {
+// UndrainDaemon implements api.StrictServerInterface.
+func (s *Server) UndrainDaemon(
+	ctx context.Context, r api.UndrainDaemonRequestObject,
+) (api.UndrainDaemonResponseObject, error) {
 	d, err := s.setDraining(ctx, r.DaemonID, false, r.Params.IfMatch)
 	if err != nil {
 		return nil, err
 	}
-	return openapi.UndrainDaemon200JSONResponse{
-		Body: daemon(d), Headers: openapi.UndrainDaemon200ResponseHeaders{ETag: s.etag(d.ModRevision)},
+	return api.UndrainDaemon200JSONResponse{
+		Body: daemon(d), Headers: api.UndrainDaemon200ResponseHeaders{ETag: s.etag(d.ModRevision)},
 	}, nil
 }
 

@@ -4,24 +4,24 @@ import (
 	"context"
 
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/openapi/volumeops"
+	"github.com/gravenio/graven/server/internal/api"
 	"github.com/gravenio/graven/store"
 )
 
-// DrainDisk implements volumeops.StrictServerInterface.
-func (s volumeOps) DrainDisk(ctx context.Context, r volumeops.DrainDiskRequestObject) (volumeops.DrainDiskResponseObject, error) {
+// DrainDisk implements api.StrictServerInterface.
+func (s *Server) DrainDisk(ctx context.Context, r api.DrainDiskRequestObject) (api.DrainDiskResponseObject, error) {
 	if err := s.store.DrainDisk(ctx, r.DaemonID, r.Number, r.Body.Draining); err != nil {
 		return nil, err
 	}
-	return volumeops.DrainDisk204Response{}, nil
+	return api.DrainDisk204Response{}, nil
 }
 
-// ForgetDisk implements volumeops.StrictServerInterface.
-func (s volumeOps) ForgetDisk(ctx context.Context, r volumeops.ForgetDiskRequestObject) (volumeops.ForgetDiskResponseObject, error) {
+// ForgetDisk implements api.StrictServerInterface.
+func (s *Server) ForgetDisk(ctx context.Context, r api.ForgetDiskRequestObject) (api.ForgetDiskResponseObject, error) {
 	if err := s.store.ForgetDisk(ctx, r.DaemonID, r.Number); err != nil {
 		return nil, err
 	}
-	return volumeops.ForgetDisk204Response{}, nil
+	return api.ForgetDisk204Response{}, nil
 }
 
 func daemonStores(all []store.DaemonDisk) (out []openapi.DaemonStore) {

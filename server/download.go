@@ -17,7 +17,7 @@ import (
 
 	"github.com/gravenio/graven/internal/network/transfer"
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/openapi/volumeops"
+	"github.com/gravenio/graven/server/internal/api"
 	"github.com/gravenio/graven/store"
 )
 
@@ -300,8 +300,10 @@ func interrupt(ctx context.Context, setDeadline func(time.Time) error) (stop fun
 	}
 }
 
-// ListSnapshotChanges implements volumeops.StrictServerInterface.
-func (s volumeOps) ListSnapshotChanges(ctx context.Context, r volumeops.ListSnapshotChangesRequestObject) (volumeops.ListSnapshotChangesResponseObject, error) {
+// ListSnapshotChanges implements api.StrictServerInterface.
+func (s *Server) ListSnapshotChanges(
+	ctx context.Context, r api.ListSnapshotChangesRequestObject,
+) (api.ListSnapshotChangesResponseObject, error) {
 	ctx, cancel := s.whileRunning(ctx)
 	defer cancel()
 	want, found, err := s.findContent(ctx, r.Volume, r.Snapshot, deref(r.Params.Since))
@@ -334,5 +336,5 @@ func (s volumeOps) ListSnapshotChanges(ctx context.Context, r volumeops.ListSnap
 		list.Continue = base64.RawURLEncoding.EncodeToString(strconv.AppendInt([]byte(of), list.Items[want.Limit].OffsetBytes, 10))
 		list.Items = list.Items[:want.Limit]
 	}
-	return volumeops.ListSnapshotChanges200JSONResponse(list), nil
+	return api.ListSnapshotChanges200JSONResponse(list), nil
 }

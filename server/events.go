@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/server/internal/api"
 	"github.com/gravenio/graven/store"
 )
 
@@ -17,8 +18,8 @@ const (
 	eventWriteTimeout = 20 * time.Second
 )
 
-// GetEvents implements openapi.StrictServerInterface.
-func (s *Server) GetEvents(ctx context.Context, r openapi.GetEventsRequestObject) (openapi.GetEventsResponseObject, error) {
+// GetEvents implements api.StrictServerInterface.
+func (s *Server) GetEvents(ctx context.Context, r api.GetEventsRequestObject) (api.GetEventsResponseObject, error) {
 	after := deref(r.Params.Since)
 	if r.Params.LastEventID != nil {
 		after = *r.Params.LastEventID

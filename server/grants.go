@@ -5,6 +5,7 @@ import (
 
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/server/internal/api"
 	"github.com/gravenio/graven/store"
 )
 
@@ -18,40 +19,40 @@ func clientKey(ctx context.Context, named string) string {
 	return identity.From(ctx).Key
 }
 
-// GrantRead implements openapi.StrictServerInterface.
-func (s *Server) GrantRead(ctx context.Context, r openapi.GrantReadRequestObject) (openapi.GrantReadResponseObject, error) {
+// GrantRead implements api.StrictServerInterface.
+func (s *Server) GrantRead(ctx context.Context, r api.GrantReadRequestObject) (api.GrantReadResponseObject, error) {
 	got, err := s.store.GrantRead(ctx, r.Log, clientKey(ctx, r.Body.ClientKey))
 	if err != nil {
 		return nil, err
 	}
-	return openapi.GrantRead200JSONResponse{Grant: got.Grant, GoodSeconds: got.GoodFor.Seconds()}, nil
+	return api.GrantRead200JSONResponse{Grant: got.Grant, GoodSeconds: got.GoodFor.Seconds()}, nil
 }
 
-// ListKeys implements openapi.StrictServerInterface.
-func (s *Server) ListKeys(ctx context.Context, _ openapi.ListKeysRequestObject) (openapi.ListKeysResponseObject, error) {
+// ListKeys implements api.StrictServerInterface.
+func (s *Server) ListKeys(ctx context.Context, _ api.ListKeysRequestObject) (api.ListKeysResponseObject, error) {
 	got, err := s.store.KeyRing(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return openapi.ListKeys200JSONResponse(keyRing(got)), nil
+	return api.ListKeys200JSONResponse(keyRing(got)), nil
 }
 
-// RotateKeys implements openapi.StrictServerInterface.
-func (s *Server) RotateKeys(ctx context.Context, _ openapi.RotateKeysRequestObject) (openapi.RotateKeysResponseObject, error) {
+// RotateKeys implements api.StrictServerInterface.
+func (s *Server) RotateKeys(ctx context.Context, _ api.RotateKeysRequestObject) (api.RotateKeysResponseObject, error) {
 	got, err := s.store.RotateKeys(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return openapi.RotateKeys200JSONResponse(keyRing(got)), nil
+	return api.RotateKeys200JSONResponse(keyRing(got)), nil
 }
 
-// RetireKey implements openapi.StrictServerInterface.
-func (s *Server) RetireKey(ctx context.Context, r openapi.RetireKeyRequestObject) (openapi.RetireKeyResponseObject, error) {
+// RetireKey implements api.StrictServerInterface.
+func (s *Server) RetireKey(ctx context.Context, r api.RetireKeyRequestObject) (api.RetireKeyResponseObject, error) {
 	got, err := s.store.RetireKey(ctx, r.KeyID)
 	if err != nil {
 		return nil, err
 	}
-	return openapi.RetireKey200JSONResponse(keyRing(got)), nil
+	return api.RetireKey200JSONResponse(keyRing(got)), nil
 }
 
 func keyRing(r *store.KeyRing) openapi.KeyRing {

@@ -5,17 +5,18 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/server/internal/api"
 	"github.com/gravenio/graven/store"
 	"github.com/gravenio/graven/store/history"
 )
 
-// GetHistory implements openapi.StrictServerInterface.
-func (s *Server) GetHistory(_ context.Context, r openapi.GetHistoryRequestObject) (openapi.GetHistoryResponseObject, error) {
+// GetHistory implements api.StrictServerInterface.
+func (s *Server) GetHistory(_ context.Context, r api.GetHistoryRequestObject) (api.GetHistoryResponseObject, error) {
 	points, step, err := historyOf(s.store.View(), &r.Params)
 	if err != nil {
 		return nil, err
 	}
-	out := openapi.GetHistory200JSONResponse{StepSeconds: step.Seconds(), Points: make([]openapi.HistoryPoint, len(points))}
+	out := api.GetHistory200JSONResponse{StepSeconds: step.Seconds(), Points: make([]openapi.HistoryPoint, len(points))}
 	for i, p := range points {
 		out.Points[i] = openapi.HistoryPoint{At: p.At.UTC().Round(time.Millisecond), AppendsPerSecond: p.Appends, BytesPerSecond: p.Bytes, AppendSeconds: p.Latency.Seconds()}
 		out.Points[i].Guest, out.Points[i].VolumeUsedBytes = guestRates(p.Guest), p.Used

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/openapi/volumeops"
+	"github.com/gravenio/graven/server/internal/api"
 	"github.com/gravenio/graven/store"
 )
 
@@ -23,11 +23,7 @@ const (
 	renewClaimEvery = store.JobClaimTTL / 5
 )
 
-// volumeOps implements the operations of package volumeops.
-type volumeOps struct{ *Server }
-
-// ListJobs implements volumeops.StrictServerInterface.
-func (s volumeOps) ListJobs(_ context.Context, r volumeops.ListJobsRequestObject) (volumeops.ListJobsResponseObject, error) {
+func (s *Server) ListJobs(_ context.Context, r api.ListJobsRequestObject) (api.ListJobsResponseObject, error) {
 	last, n, err := pageStart(r.Params.Limit, r.Params.Continue)
 	if err != nil {
 		return nil, err
@@ -38,11 +34,14 @@ func (s volumeOps) ListJobs(_ context.Context, r volumeops.ListJobsRequestObject
 	for i := range items {
 		body.Items[i] = *job(&items[i])
 	}
-	return volumeops.ListJobs200JSONResponse{Body: body, Headers: volumeops.ListJobs200ResponseHeaders{GravenRevision: s.generation().encode(rev)}}, nil
+	return api.ListJobs200JSONResponse{
+		Body:    body,
+		Headers: api.ListJobs200ResponseHeaders{GravenRevision: s.generation().encode(rev)},
+	}, nil
 }
 
-// CreateJob implements volumeops.StrictServerInterface.
-func (s volumeOps) CreateJob(ctx context.Context, r volumeops.CreateJobRequestObject) (volumeops.CreateJobResponseObject, error) {
+// CreateJob implements api.StrictServerInterface.
+func (s *Server) CreateJob(ctx context.Context, r api.CreateJobRequestObject) (api.CreateJobResponseObject, error) {
 	if r.Body.Kind == openapi.JobImport {
 		return nil, invalid("kind", "must not be import: an upload creates that job")
 	}
@@ -57,7 +56,7 @@ func (s volumeOps) CreateJob(ctx context.Context, r volumeops.CreateJobRequestOb
 	if err != nil {
 		return nil, err
 	}
-	return volumeops.CreateJob200JSONResponse(*done), nil
+	return api.CreateJob200JSONResponse(*done), nil
 }
 
 // createJob records a job. etags is the request's If-Match, or nil.
@@ -82,8 +81,8 @@ func (s *Server) recordJob(ctx context.Context, request store.CreateJobRequest, 
 	return made, err
 }
 
-// GetJob implements volumeops.StrictServerInterface. It reads etcd, since another server may have just created the job.
-func (s volumeOps) GetJob(ctx context.Context, r volumeops.GetJobRequestObject) (volumeops.GetJobResponseObject, error) {
+// GetJob implements api.StrictServerInterface. It reads etcd, since another server may have just created the job.
+func (s *Server) GetJob(ctx context.Context, r api.GetJobRequestObject) (api.GetJobResponseObject, error) {
 	found, err := s.store.ReadJob(ctx, r.JobID)
 	if errors.Is(err, store.ErrNotFound) {
 		err = &notFoundError{"job", r.JobID}
@@ -91,7 +90,7 @@ func (s volumeOps) GetJob(ctx context.Context, r volumeops.GetJobRequestObject) 
 	if err != nil {
 		return nil, err
 	}
-	return volumeops.GetJob200JSONResponse(*job(s.awaitJob(ctx, found, preferredWait(r.Params.Prefer, 0)))), nil
+	return api.GetJob200JSONResponse(*job(s.awaitJob(ctx, found, preferredWait(r.Params.Prefer, 0)))), nil
 }
 
 // awaitJob returns a job when it has ended, or as it is after a time.
@@ -108,17 +107,17 @@ func (s *Server) awaitJob(ctx context.Context, j *store.Job, most time.Duration)
 	return j
 }
 
-// CancelJob implements volumeops.StrictServerInterface.
-func (s volumeOps) CancelJob(ctx context.Context, r volumeops.CancelJobRequestObject) (volumeops.CancelJobResponseObject, error) {
+// CancelJob implements api.StrictServerInterface.
+func (s *Server) CancelJob(ctx context.Context, r api.CancelJobRequestObject) (api.CancelJobResponseObject, error) {
 	after, err := s.store.CancelJob(ctx, r.JobID, r.Params.Abandon)
 	if err != nil {
 		return nil, err
 	}
-	return volumeops.CancelJob200JSONResponse(*job(after)), nil
+	return api.CancelJob200JSONResponse(*job(after)), nil
 }
 
-// ClaimJob implements volumeops.StrictServerInterface.
-func (s volumeOps) ClaimJob(ctx context.Context, r volumeops.ClaimJobRequestObject) (volumeops.ClaimJobResponseObject, error) {
+// ClaimJob implements api.StrictServerInterface.
+func (s *Server) ClaimJob(ctx context.Context, r api.ClaimJobRequestObject) (api.ClaimJobResponseObject, error) {
 	b := r.Body
 	if err := checkHostedClaim(ctx, b.VolumeID, b.JobID+b.DaemonID); err != nil {
 		return nil, err
@@ -133,7 +132,7 @@ func (s volumeOps) ClaimJob(ctx context.Context, r volumeops.ClaimJobRequestObje
 	if err != nil {
 		return nil, err
 	}
-	answer := volumeops.ClaimJob200JSONResponse{RenewEverySeconds: int32(renewClaimEvery / time.Second)}
+	answer := api.ClaimJob200JSONResponse{RenewEverySeconds: int32(renewClaimEvery / time.Second)}
 	if claim != nil {
 		if answer.Job = job(claim.Job); claim.Left != nil {
 			answer.SecondsLeft = new(int32(*claim.Left / time.Second))
@@ -142,8 +141,8 @@ func (s volumeOps) ClaimJob(ctx context.Context, r volumeops.ClaimJobRequestObje
 	return answer, nil
 }
 
-// ReportJob implements volumeops.StrictServerInterface.
-func (s volumeOps) ReportJob(ctx context.Context, r volumeops.ReportJobRequestObject) (volumeops.ReportJobResponseObject, error) {
+// ReportJob implements api.StrictServerInterface.
+func (s *Server) ReportJob(ctx context.Context, r api.ReportJobRequestObject) (api.ReportJobResponseObject, error) {
 	b := r.Body
 	report := store.JobReport{
 		ClaimID: b.ClaimID, State: store.JobState(b.State), WaitsFor: b.WaitsFor, Untouched: b.Untouched,
@@ -156,7 +155,7 @@ func (s volumeOps) ReportJob(ctx context.Context, r volumeops.ReportJobRequestOb
 	if err != nil {
 		return nil, err
 	}
-	return volumeops.ReportJob200JSONResponse(*job(after)), nil
+	return api.ReportJob200JSONResponse(*job(after)), nil
 }
 
 // isProblemOfJobs reports whether a job may fail with this type. Other types would make a client

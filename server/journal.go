@@ -4,11 +4,12 @@ import (
 	"context"
 
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/server/internal/api"
 	"github.com/gravenio/graven/store"
 )
 
-// ListJournal implements openapi.StrictServerInterface.
-func (s *Server) ListJournal(_ context.Context, r openapi.ListJournalRequestObject) (openapi.ListJournalResponseObject, error) {
+// ListJournal implements api.StrictServerInterface.
+func (s *Server) ListJournal(_ context.Context, r api.ListJournalRequestObject) (api.ListJournalResponseObject, error) {
 	p := &r.Params
 	f := store.JournalFilter{Log: deref(p.Log), Daemon: deref(p.Daemon), From: deref(p.From), To: deref(p.To)}
 	for _, k := range p.Kind {
@@ -24,5 +25,8 @@ func (s *Server) ListJournal(_ context.Context, r openapi.ListJournalRequestObje
 	for i := range items {
 		body.Items[i] = *journal(&items[i])
 	}
-	return openapi.ListJournal200JSONResponse{Body: body, Headers: openapi.ListJournal200ResponseHeaders{GravenRevision: s.generation().encode(rev)}}, nil
+	return api.ListJournal200JSONResponse{
+		Body:    body,
+		Headers: api.ListJournal200ResponseHeaders{GravenRevision: s.generation().encode(rev)},
+	}, nil
 }

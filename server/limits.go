@@ -4,30 +4,30 @@ import (
 	"context"
 
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/openapi/manageops"
+	"github.com/gravenio/graven/server/internal/api"
 	"github.com/gravenio/graven/store"
 )
 
-func (s manageOps) GetVolumeLimits(
-	_ context.Context, r manageops.GetVolumeLimitsRequestObject,
-) (manageops.GetVolumeLimitsResponseObject, error) {
+func (s *Server) GetVolumeLimits(
+	_ context.Context, r api.GetVolumeLimitsRequestObject,
+) (api.GetVolumeLimitsResponseObject, error) {
 	v, ok := s.store.View().Volume(r.Volume)
 	if !ok {
 		return nil, &notFoundError{"volume", r.Volume}
 	}
-	return manageops.GetVolumeLimits200JSONResponse(volumeLimits(v.Limits)), nil
+	return api.GetVolumeLimits200JSONResponse(volumeLimits(v.Limits)), nil
 }
 
-func (s manageOps) SetVolumeLimits(
-	ctx context.Context, r manageops.SetVolumeLimitsRequestObject,
-) (manageops.SetVolumeLimitsResponseObject, error) {
+func (s *Server) SetVolumeLimits(
+	ctx context.Context, r api.SetVolumeLimitsRequestObject,
+) (api.SetVolumeLimitsResponseObject, error) {
 	err := s.ifUnchanged(ctx, r.Volume, func(ctx context.Context, id string) error {
 		return s.setLimits(ctx, id, *r.Body)
 	})
 	if err != nil {
 		return nil, err
 	}
-	return manageops.SetVolumeLimits200JSONResponse(*r.Body), nil
+	return api.SetVolumeLimits200JSONResponse(*r.Body), nil
 }
 
 func (s *Server) setLimits(ctx context.Context, volume string, to openapi.SetVolumeLimitsRequest) error {

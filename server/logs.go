@@ -4,11 +4,12 @@ import (
 	"context"
 
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/server/internal/api"
 	"github.com/gravenio/graven/store"
 )
 
-// ListLogs implements openapi.StrictServerInterface.
-func (s *Server) ListLogs(_ context.Context, r openapi.ListLogsRequestObject) (openapi.ListLogsResponseObject, error) {
+// ListLogs implements api.StrictServerInterface.
+func (s *Server) ListLogs(_ context.Context, r api.ListLogsRequestObject) (api.ListLogsResponseObject, error) {
 	last, n, err := pageStart(r.Params.Limit, r.Params.Continue)
 	if err != nil {
 		return nil, err
@@ -19,9 +20,9 @@ func (s *Server) ListLogs(_ context.Context, r openapi.ListLogsRequestObject) (o
 	for i := range items {
 		body.Items[i] = log(&items[i])
 	}
-	return openapi.ListLogs200JSONResponse{
+	return api.ListLogs200JSONResponse{
 		Body:    body,
-		Headers: openapi.ListLogs200ResponseHeaders{GravenRevision: s.generation().encode(rev)},
+		Headers: api.ListLogs200ResponseHeaders{GravenRevision: s.generation().encode(rev)},
 	}, nil
 }
 
@@ -46,36 +47,38 @@ func logFilters(p *openapi.ListLogsParams) []string {
 	return tags
 }
 
-// GetLog implements openapi.StrictServerInterface.
-func (s *Server) GetLog(_ context.Context, r openapi.GetLogRequestObject) (openapi.GetLogResponseObject, error) {
+// GetLog implements api.StrictServerInterface.
+func (s *Server) GetLog(_ context.Context, r api.GetLogRequestObject) (api.GetLogResponseObject, error) {
 	view := s.store.View()
 	rev := view.Revision()
 	l, ok := view.Log(r.Log)
 	if !ok {
 		return nil, &notFoundError{"log", r.Log}
 	}
-	return openapi.GetLog200JSONResponse{
+	return api.GetLog200JSONResponse{
 		Body:    log(&l),
-		Headers: openapi.GetLog200ResponseHeaders{ETag: s.etag(l.ModRevision), GravenRevision: s.generation().encode(rev)},
+		Headers: api.GetLog200ResponseHeaders{ETag: s.etag(l.ModRevision), GravenRevision: s.generation().encode(rev)},
 	}, nil
 }
 
-// SetLogOwner implements openapi.StrictServerInterface.
-func (s *Server) SetLogOwner(ctx context.Context, r openapi.SetLogOwnerRequestObject) (openapi.SetLogOwnerResponseObject, error) {
+// SetLogOwner implements api.StrictServerInterface.
+func (s *Server) SetLogOwner(
+	ctx context.Context, r api.SetLogOwnerRequestObject,
+) (api.SetLogOwnerResponseObject, error) {
 	err := ifMatch(s.generation(), r.Params.IfMatch, func(version *int64) error {
 		return s.store.SetLogOwner(ctx, r.Log, store.Ownership{Owner: r.Body.Owner, Groups: r.Body.Groups}, written(version))
 	})
 	if err != nil {
 		return nil, err
 	}
-	return openapi.SetLogOwner204Response{}, nil
+	return api.SetLogOwner204Response{}, nil
 }
 
-// DeleteLog implements openapi.StrictServerInterface.
-func (s *Server) DeleteLog(ctx context.Context, r openapi.DeleteLogRequestObject) (openapi.DeleteLogResponseObject, error) {
+// DeleteLog implements api.StrictServerInterface.
+func (s *Server) DeleteLog(ctx context.Context, r api.DeleteLogRequestObject) (api.DeleteLogResponseObject, error) {
 	err := ifMatch(s.generation(), r.Params.IfMatch, func(version *int64) error { return s.store.DeleteLog(ctx, r.Log, written(version)) })
 	if err != nil {
 		return nil, err
 	}
-	return openapi.DeleteLog204Response{}, nil
+	return api.DeleteLog204Response{}, nil
 }

@@ -6,12 +6,12 @@ import (
 
 	"github.com/gravenio/graven/internal/published/roster"
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/server/internal/ops12"
+	"github.com/gravenio/graven/server/internal/api"
 	"github.com/gravenio/graven/store"
 )
 
-// MapVolume implements ops12.StrictServerInterface.
-func (s api12) MapVolume(ctx context.Context, r ops12.MapVolumeRequestObject) (ops12.MapVolumeResponseObject, error) {
+// MapVolume implements api.StrictServerInterface.
+func (s *Server) MapVolume(ctx context.Context, r api.MapVolumeRequestObject) (api.MapVolumeResponseObject, error) {
 	wait, cancel := s.held(ctx, gatewayWait)
 	defer cancel()
 	request := store.MapRequest{
@@ -23,19 +23,19 @@ func (s api12) MapVolume(ctx context.Context, r ops12.MapVolumeRequestObject) (o
 	}
 	out := mapping(all, r.Host)
 	out.Key = all.MappingOf(r.Host).Key
-	return ops12.MapVolume200JSONResponse(*out), nil
+	return api.MapVolume200JSONResponse(*out), nil
 }
 
-// UnmapVolume implements ops12.StrictServerInterface.
-func (s api12) UnmapVolume(
-	ctx context.Context, r ops12.UnmapVolumeRequestObject,
-) (ops12.UnmapVolumeResponseObject, error) {
+// UnmapVolume implements api.StrictServerInterface.
+func (s *Server) UnmapVolume(
+	ctx context.Context, r api.UnmapVolumeRequestObject,
+) (api.UnmapVolumeResponseObject, error) {
 	wait, cancel := s.held(ctx, gatewayWait)
 	defer cancel()
 	if err := s.store.UnmapVolume(ctx, r.Volume, r.Host, wait.Done()); err != nil {
 		return nil, err
 	}
-	return ops12.UnmapVolume204Response{}, nil
+	return api.UnmapVolume204Response{}, nil
 }
 
 // mapping returns a client's mapping without its key, or nil.

@@ -15,7 +15,7 @@ import (
 	"github.com/gravenio/graven/internal/volumes/masterkey"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/openapi/manageops"
+	"github.com/gravenio/graven/server/internal/api"
 	"github.com/gravenio/graven/store"
 )
 
@@ -220,8 +220,8 @@ func (m *masterKeys) alarms() []alarm {
 	return m.failing
 }
 
-func (s manageOps) ListMasterKeys(
-	ctx context.Context, _ manageops.ListMasterKeysRequestObject,
-) (manageops.ListMasterKeysResponseObject, error) {
-	return manageops.ListMasterKeys200JSONResponse(s.masterKeys.list(ctx)), nil
+func (s *Server) ListMasterKeys(
+	ctx context.Context, _ api.ListMasterKeysRequestObject,
+) (api.ListMasterKeysResponseObject, error) {
+	return api.ListMasterKeys200JSONResponse(s.masterKeys.list(ctx)), nil
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/gravenio/graven/internal/notify"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/server/internal/ops11"
+	"github.com/gravenio/graven/server/internal/api"
 	"github.com/gravenio/graven/store"
 )
 
@@ -114,14 +114,14 @@ func destinationAlarms(failing []openapi.Destination) (out []alarm) {
 	return out
 }
 
-func (s api11) ListDestinations(
-	ctx context.Context, _ ops11.ListDestinationsRequestObject,
-) (ops11.ListDestinationsResponseObject, error) {
+func (s *Server) ListDestinations(
+	ctx context.Context, _ api.ListDestinationsRequestObject,
+) (api.ListDestinationsResponseObject, error) {
 	destinations, silences, err := s.notifier.List(ctx)
 	if err != nil {
 		return nil, err
 	}
-	list := ops11.ListDestinations200JSONResponse{
+	list := api.ListDestinations200JSONResponse{
 		Items: append([]openapi.Destination{}, destinations...), Silences: []openapi.Silence{},
 	}
 	for _, kind := range slices.Sorted(maps.Keys(silences)) {
@@ -130,10 +130,10 @@ func (s api11) ListDestinations(
 	return list, nil
 }
 
-func (s api11) TestDestination(
-	ctx context.Context, r ops11.TestDestinationRequestObject,
-) (ops11.TestDestinationResponseObject, error) {
-	result := ops11.TestDestination200JSONResponse{Server: s.store.ServerName()}
+func (s *Server) TestDestination(
+	ctx context.Context, r api.TestDestinationRequestObject,
+) (api.TestDestinationResponseObject, error) {
+	result := api.TestDestination200JSONResponse{Server: s.store.ServerName()}
 	switch err := s.notifier.Test(ctx, r.Destination); {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil, fault.Mark(fmt.Errorf("API server %s has no destination %s", result.Server, r.Destination),
@@ -146,26 +146,26 @@ func (s api11) TestDestination(
 	return result, nil
 }
 
-func (s api11) ForgetDestination(
-	ctx context.Context, r ops11.ForgetDestinationRequestObject,
-) (ops11.ForgetDestinationResponseObject, error) {
-	return ops11.ForgetDestination204Response{}, s.notifier.Forget(ctx, r.Destination)
+func (s *Server) ForgetDestination(
+	ctx context.Context, r api.ForgetDestinationRequestObject,
+) (api.ForgetDestinationResponseObject, error) {
+	return api.ForgetDestination204Response{}, s.notifier.Forget(ctx, r.Destination)
 }
 
-func (s api11) BeginSilence(
-	ctx context.Context, r ops11.BeginSilenceRequestObject,
-) (ops11.BeginSilenceResponseObject, error) {
+func (s *Server) BeginSilence(
+	ctx context.Context, r api.BeginSilenceRequestObject,
+) (api.BeginSilenceResponseObject, error) {
 	isKnown := func(k alarmRules) bool { return string(k.kind) == r.Kind }
 	if r.Kind != notify.AllKinds && !slices.ContainsFunc(alarmKinds, isKnown) {
 		return nil, fault.Mark(fmt.Errorf("kind is %q: must be all, or a kind of alarm, such as daemon-down", r.Kind),
 			store.ErrInvalid)
 	}
 	until := time.Now().Add(time.Duration(r.Body.Seconds) * time.Second).UTC()
-	return ops11.BeginSilence200JSONResponse{Kind: r.Kind, Until: until}, s.notifier.Silence(ctx, r.Kind, until)
+	return api.BeginSilence200JSONResponse{Kind: r.Kind, Until: until}, s.notifier.Silence(ctx, r.Kind, until)
 }
 
-func (s api11) EndSilence(
-	ctx context.Context, r ops11.EndSilenceRequestObject,
-) (ops11.EndSilenceResponseObject, error) {
-	return ops11.EndSilence204Response{}, s.notifier.Silence(ctx, r.Kind, time.Time{})
+func (s *Server) EndSilence(
+	ctx context.Context, r api.EndSilenceRequestObject,
+) (api.EndSilenceResponseObject, error) {
+	return api.EndSilence204Response{}, s.notifier.Silence(ctx, r.Kind, time.Time{})
 }

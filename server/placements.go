@@ -7,12 +7,15 @@ import (
 	"slices"
 
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/server/internal/api"
 	"github.com/gravenio/graven/store"
 	"github.com/gravenio/graven/store/placement"
 )
 
-// GetPlacement implements openapi.StrictServerInterface.
-func (s *Server) GetPlacement(_ context.Context, r openapi.GetPlacementRequestObject) (openapi.GetPlacementResponseObject, error) {
+// GetPlacement implements api.StrictServerInterface.
+func (s *Server) GetPlacement(
+	_ context.Context, r api.GetPlacementRequestObject,
+) (api.GetPlacementResponseObject, error) {
 	want, err := selectors(r.Params.Label)
 	if err != nil {
 		return nil, err
@@ -31,7 +34,10 @@ func (s *Server) GetPlacement(_ context.Context, r openapi.GetPlacementRequestOb
 		return nil, err
 	}
 	ids := slices.Concat(up, down)
-	body := openapi.GetPlacement200JSONResponse{Revision: s.generation().encode(rev), Daemons: make([]openapi.PlacedDaemon, len(ids))}
+	body := api.GetPlacement200JSONResponse{
+		Revision: s.generation().encode(rev),
+		Daemons:  make([]openapi.PlacedDaemon, len(ids)),
+	}
 	for i, id := range ids {
 		d, _ := view.Daemon(id) // If the daemon was deleted since, only its ID is known.
 		body.Daemons[i] = openapi.PlacedDaemon{

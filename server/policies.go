@@ -7,54 +7,54 @@ import (
 
 	"github.com/gravenio/graven/internal/volumes/schedule"
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/openapi/manageops"
+	"github.com/gravenio/graven/server/internal/api"
 	"github.com/gravenio/graven/store"
 )
 
-func (s manageOps) ListPolicies(
-	_ context.Context, _ manageops.ListPoliciesRequestObject,
-) (manageops.ListPoliciesResponseObject, error) {
-	list := manageops.ListPolicies200JSONResponse{Items: []openapi.Policy{}}
+func (s *Server) ListPolicies(
+	_ context.Context, _ api.ListPoliciesRequestObject,
+) (api.ListPoliciesResponseObject, error) {
+	list := api.ListPolicies200JSONResponse{Items: []openapi.Policy{}}
 	for _, p := range s.store.View().Policies() {
 		list.Items = append(list.Items, policy(p))
 	}
 	return list, nil
 }
 
-func (s manageOps) GetPolicy(
-	_ context.Context, r manageops.GetPolicyRequestObject,
-) (manageops.GetPolicyResponseObject, error) {
+func (s *Server) GetPolicy(
+	_ context.Context, r api.GetPolicyRequestObject,
+) (api.GetPolicyResponseObject, error) {
 	p, ok := s.policyNamed(r.Policy)
 	if !ok {
 		return nil, &notFoundError{"policy", r.Policy}
 	}
-	return manageops.GetPolicy200JSONResponse(policy(p)), nil
+	return api.GetPolicy200JSONResponse(policy(p)), nil
 }
 
-func (s manageOps) SetPolicy(
-	ctx context.Context, r manageops.SetPolicyRequestObject,
-) (manageops.SetPolicyResponseObject, error) {
+func (s *Server) SetPolicy(
+	ctx context.Context, r api.SetPolicyRequestObject,
+) (api.SetPolicyResponseObject, error) {
 	p, _ := s.policyNamed(r.Policy)
 	p.Policy = schedule.Normalized(decoded[store.PolicySettings](encoded(r.Body)))
 	p.Name, p.RetentionPaused = r.Policy, false
 	if err := s.store.SetPolicy(ctx, p.Policy); err != nil {
 		return nil, err
 	}
-	return manageops.SetPolicy200JSONResponse(policy(p)), nil
+	return api.SetPolicy200JSONResponse(policy(p)), nil
 }
 
-func (s manageOps) DeletePolicy(
-	ctx context.Context, r manageops.DeletePolicyRequestObject,
-) (manageops.DeletePolicyResponseObject, error) {
+func (s *Server) DeletePolicy(
+	ctx context.Context, r api.DeletePolicyRequestObject,
+) (api.DeletePolicyResponseObject, error) {
 	if err := s.store.DeletePolicy(ctx, r.Policy); err != nil {
 		return nil, err
 	}
-	return manageops.DeletePolicy204Response{}, nil
+	return api.DeletePolicy204Response{}, nil
 }
 
-func (s manageOps) ListTargets(
-	_ context.Context, _ manageops.ListTargetsRequestObject,
-) (manageops.ListTargetsResponseObject, error) {
+func (s *Server) ListTargets(
+	_ context.Context, _ api.ListTargetsRequestObject,
+) (api.ListTargetsResponseObject, error) {
 	daemons := s.store.View().Targets()
 	for _, p := range s.store.View().Policies() {
 		if p.Backup != "" && daemons[p.Backup] == nil {
@@ -68,7 +68,7 @@ func (s manageOps) ListTargets(
 			daemons[e.Target] = []string{}
 		}
 	}
-	list := manageops.ListTargets200JSONResponse{Items: []openapi.Target{}}
+	list := api.ListTargets200JSONResponse{Items: []openapi.Target{}}
 	for _, name := range slices.Sorted(maps.Keys(daemons)) {
 		list.Items = append(list.Items, openapi.Target{Name: name, Daemons: daemons[name], Errors: failures[name]})
 	}

@@ -9,13 +9,13 @@ import (
 
 	"github.com/gravenio/graven/internal/volumes/recovery"
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/openapi/manageops"
+	"github.com/gravenio/graven/server/internal/api"
 	"github.com/gravenio/graven/store"
 )
 
-func (s manageOps) GetProtection(
-	_ context.Context, r manageops.GetProtectionRequestObject,
-) (manageops.GetProtectionResponseObject, error) {
+func (s *Server) GetProtection(
+	_ context.Context, r api.GetProtectionRequestObject,
+) (api.GetProtectionResponseObject, error) {
 	v, ok := s.store.View().Volume(r.Volume)
 	if !ok {
 		return nil, &notFoundError{"volume", r.Volume}
@@ -25,12 +25,12 @@ func (s manageOps) GetProtection(
 	members, byTarget := s.store.View().Members(v.VolumeID)
 	out.Members, out.MembersIn = &members, byTarget
 	out.Frontiers = s.store.View().Frontiers(v.VolumeID)
-	return manageops.GetProtection200JSONResponse(out), nil
+	return api.GetProtection200JSONResponse(out), nil
 }
 
-func (s manageOps) SetProtection(
-	ctx context.Context, r manageops.SetProtectionRequestObject,
-) (manageops.SetProtectionResponseObject, error) {
+func (s *Server) SetProtection(
+	ctx context.Context, r api.SetProtectionRequestObject,
+) (api.SetProtectionResponseObject, error) {
 	change := store.ProtectionChange{Policies: r.Body.Policies, Together: r.Body.Together, Claim: r.Body.Claim}
 	err := s.ifUnchanged(ctx, r.Volume, func(ctx context.Context, id string) error {
 		return s.store.SetProtection(ctx, id, change)
@@ -39,12 +39,12 @@ func (s manageOps) SetProtection(
 		return nil, err
 	}
 	v, _ := s.store.View().Volume(r.Volume)
-	return manageops.SetProtection200JSONResponse(deref(protection(v.Protection))), nil
+	return api.SetProtection200JSONResponse(deref(protection(v.Protection))), nil
 }
 
-func (s manageOps) ReportProtection(
-	ctx context.Context, r manageops.ReportProtectionRequestObject,
-) (manageops.ReportProtectionResponseObject, error) {
+func (s *Server) ReportProtection(
+	ctx context.Context, r api.ReportProtectionRequestObject,
+) (api.ReportProtectionResponseObject, error) {
 	b := r.Body
 	report := store.ProtectionReport{
 		Target: b.Target, Damage: b.Damage, Split: b.Split, RetentionError: b.RetentionError,
@@ -59,7 +59,7 @@ func (s manageOps) ReportProtection(
 	if err := s.store.ReportProtection(ctx, r.Volume, report); err != nil {
 		return nil, err
 	}
-	return manageops.ReportProtection204Response{}, nil
+	return api.ReportProtection204Response{}, nil
 }
 
 func protection(p *store.Protection) *openapi.Protection {

@@ -9,7 +9,7 @@ import (
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/published/roster"
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/openapi/volumeops"
+	"github.com/gravenio/graven/server/internal/api"
 	"github.com/gravenio/graven/store"
 )
 
@@ -22,49 +22,59 @@ const (
 // gatewayWait is how long a user's request waits for the gateway of a published volume.
 const gatewayWait = 5 * time.Second
 
-// PublishVolume implements volumeops.StrictServerInterface.
-func (s volumeOps) PublishVolume(ctx context.Context, r volumeops.PublishVolumeRequestObject) (volumeops.PublishVolumeResponseObject, error) {
+// PublishVolume implements api.StrictServerInterface.
+func (s *Server) PublishVolume(
+	ctx context.Context, r api.PublishVolumeRequestObject,
+) (api.PublishVolumeResponseObject, error) {
 	wait, cancel := s.held(ctx, gatewayWait)
 	defer cancel()
 	p, err := s.store.Publish(ctx, r.Volume, r.Body.Shared, wait.Done())
 	if err != nil {
 		return nil, err
 	}
-	return volumeops.PublishVolume200JSONResponse(*publication(p)), nil
+	return api.PublishVolume200JSONResponse(*publication(p)), nil
 }
 
-// UnpublishVolume implements volumeops.StrictServerInterface.
-func (s volumeOps) UnpublishVolume(ctx context.Context, r volumeops.UnpublishVolumeRequestObject) (volumeops.UnpublishVolumeResponseObject, error) {
+// UnpublishVolume implements api.StrictServerInterface.
+func (s *Server) UnpublishVolume(
+	ctx context.Context, r api.UnpublishVolumeRequestObject,
+) (api.UnpublishVolumeResponseObject, error) {
 	wait, cancel := s.held(ctx, gatewayWait)
 	defer cancel()
 	if err := s.store.Unpublish(ctx, r.Volume, r.Params.Force, wait.Done()); err != nil {
 		return nil, err
 	}
-	return volumeops.UnpublishVolume204Response{}, nil
+	return api.UnpublishVolume204Response{}, nil
 }
 
-// GetVolumeClients implements volumeops.StrictServerInterface.
-func (s volumeOps) GetVolumeClients(ctx context.Context, r volumeops.GetVolumeClientsRequestObject) (volumeops.GetVolumeClientsResponseObject, error) {
+// GetVolumeClients implements api.StrictServerInterface.
+func (s *Server) GetVolumeClients(
+	ctx context.Context, r api.GetVolumeClientsRequestObject,
+) (api.GetVolumeClientsResponseObject, error) {
 	all, err := s.store.Clients(ctx, r.Volume)
 	if err != nil {
 		return nil, err
 	}
-	return volumeops.GetVolumeClients200JSONResponse(*volumeClients(all)), nil
+	return api.GetVolumeClients200JSONResponse(*volumeClients(all)), nil
 }
 
-// ChangeVolumeClient implements volumeops.StrictServerInterface.
-func (s volumeOps) ChangeVolumeClient(ctx context.Context, r volumeops.ChangeVolumeClientRequestObject) (volumeops.ChangeVolumeClientResponseObject, error) {
+// ChangeVolumeClient implements api.StrictServerInterface.
+func (s *Server) ChangeVolumeClient(
+	ctx context.Context, r api.ChangeVolumeClientRequestObject,
+) (api.ChangeVolumeClientResponseObject, error) {
 	wait, cancel := s.held(ctx, gatewayWait)
 	defer cancel()
 	all, err := s.store.ChangeClient(ctx, r.Volume, clientChange(r.Body), wait.Done())
 	if err != nil {
 		return nil, err
 	}
-	return volumeops.ChangeVolumeClient200JSONResponse(*volumeClients(all)), nil
+	return api.ChangeVolumeClient200JSONResponse(*volumeClients(all)), nil
 }
 
-// ReportPublication implements volumeops.StrictServerInterface.
-func (s volumeOps) ReportPublication(ctx context.Context, r volumeops.ReportPublicationRequestObject) (volumeops.ReportPublicationResponseObject, error) {
+// ReportPublication implements api.StrictServerInterface.
+func (s *Server) ReportPublication(
+	ctx context.Context, r api.ReportPublicationRequestObject,
+) (api.ReportPublicationResponseObject, error) {
 	b := r.Body
 	report := store.PublicationReport{DaemonID: b.DaemonID, EntryID: b.EntryID, Ticket: b.Ticket, Known: b.Known, Exited: b.Exited, Error: b.Error, Unreachable: b.Unreachable}
 	report.Mark = storeMark(b.EtcdMark)
@@ -95,14 +105,16 @@ func (s volumeOps) ReportPublication(ctx context.Context, r volumeops.ReportPubl
 	if err != nil {
 		return nil, err
 	}
-	return volumeops.ReportPublication200JSONResponse{
+	return api.ReportPublication200JSONResponse{
 		Clients: *apicall.ClientsOf(o.Roster, nil), Mappings: apicall.AgentMappings(o.Roster.Mappings),
 		Ticket: o.Ticket, Stop: o.Stop,
 	}, nil
 }
 
-// AnnounceProxy implements volumeops.StrictServerInterface.
-func (s volumeOps) AnnounceProxy(ctx context.Context, r volumeops.AnnounceProxyRequestObject) (volumeops.AnnounceProxyResponseObject, error) {
+// AnnounceProxy implements api.StrictServerInterface.
+func (s *Server) AnnounceProxy(
+	ctx context.Context, r api.AnnounceProxyRequestObject,
+) (api.AnnounceProxyResponseObject, error) {
 	wait, cancel := s.held(ctx, hostsWait)
 	defer cancel()
 	b := r.Body
@@ -112,7 +124,7 @@ func (s volumeOps) AnnounceProxy(ctx context.Context, r volumeops.AnnounceProxyR
 	if err != nil {
 		return nil, err
 	}
-	answer := volumeops.AnnounceProxy200JSONResponse{Version: version}
+	answer := api.AnnounceProxy200JSONResponse{Version: version}
 	if version != b.Known {
 		for _, p := range s.store.View().Peers() {
 			answer.Peers = append(answer.Peers, openapi.ProxyPeer{DaemonID: p.DaemonID, Address: p.Address})

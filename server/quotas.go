@@ -4,59 +4,59 @@ import (
 	"context"
 
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/openapi/manageops"
+	"github.com/gravenio/graven/server/internal/api"
 	"github.com/gravenio/graven/store"
 )
 
-func (s manageOps) ListQuotas(
-	_ context.Context, _ manageops.ListQuotasRequestObject,
-) (manageops.ListQuotasResponseObject, error) {
-	list := manageops.ListQuotas200JSONResponse{Items: []openapi.Quota{}}
+func (s *Server) ListQuotas(
+	_ context.Context, _ api.ListQuotasRequestObject,
+) (api.ListQuotasResponseObject, error) {
+	list := api.ListQuotas200JSONResponse{Items: []openapi.Quota{}}
 	for _, q := range s.store.View().Quotas() {
 		list.Items = append(list.Items, quota(&q))
 	}
 	return list, nil
 }
 
-func (s manageOps) GetQuota(
-	_ context.Context, r manageops.GetQuotaRequestObject,
-) (manageops.GetQuotaResponseObject, error) {
+func (s *Server) GetQuota(
+	_ context.Context, r api.GetQuotaRequestObject,
+) (api.GetQuotaResponseObject, error) {
 	holder := store.QuotaHolder{Kind: string(r.Kind), Name: r.Name}
 	for _, q := range s.store.View().Quotas() {
 		if q.QuotaHolder == holder {
-			return manageops.GetQuota200JSONResponse(quota(&q)), nil
+			return api.GetQuota200JSONResponse(quota(&q)), nil
 		}
 	}
 	return nil, &notFoundError{"quota of", holder.String()}
 }
 
-func (s manageOps) SetQuota(
-	ctx context.Context, r manageops.SetQuotaRequestObject,
-) (manageops.SetQuotaResponseObject, error) {
+func (s *Server) SetQuota(
+	ctx context.Context, r api.SetQuotaRequestObject,
+) (api.SetQuotaResponseObject, error) {
 	most := store.QuotaAmount{SizeBytes: r.Body.SizeBytes, Volumes: r.Body.Volumes, LogBytes: r.Body.LogBytes}
 	q, err := s.store.SetQuota(ctx, store.QuotaHolder{Kind: string(r.Kind), Name: r.Name}, most)
 	if err != nil {
 		return nil, err
 	}
-	return manageops.SetQuota200JSONResponse(quota(&q)), nil
+	return api.SetQuota200JSONResponse(quota(&q)), nil
 }
 
-func (s manageOps) DeleteQuota(
-	ctx context.Context, r manageops.DeleteQuotaRequestObject,
-) (manageops.DeleteQuotaResponseObject, error) {
+func (s *Server) DeleteQuota(
+	ctx context.Context, r api.DeleteQuotaRequestObject,
+) (api.DeleteQuotaResponseObject, error) {
 	if err := s.store.DeleteQuota(ctx, store.QuotaHolder{Kind: string(r.Kind), Name: r.Name}); err != nil {
 		return nil, err
 	}
-	return manageops.DeleteQuota204Response{}, nil
+	return api.DeleteQuota204Response{}, nil
 }
 
-func (s manageOps) ReserveGrowth(
-	ctx context.Context, r manageops.ReserveGrowthRequestObject,
-) (manageops.ReserveGrowthResponseObject, error) {
+func (s *Server) ReserveGrowth(
+	ctx context.Context, r api.ReserveGrowthRequestObject,
+) (api.ReserveGrowthResponseObject, error) {
 	if err := s.store.ReserveGrowth(ctx, r.Volume, r.Body.SizeBytes); err != nil {
 		return nil, err
 	}
-	return manageops.ReserveGrowth204Response{}, nil
+	return api.ReserveGrowth204Response{}, nil
 }
 
 func quota(q *store.Quota) openapi.Quota {

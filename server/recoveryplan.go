@@ -9,21 +9,20 @@ import (
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/volumes/recovery"
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/openapi/manageops"
-	"github.com/gravenio/graven/server/internal/ops12"
+	"github.com/gravenio/graven/server/internal/api"
 	"github.com/gravenio/graven/store"
 )
 
-func (s api12) PlanRecovery(
-	ctx context.Context, r ops12.PlanRecoveryRequestObject,
-) (ops12.PlanRecoveryResponseObject, error) {
-	plan, err := recovery.PlanFrom(ctx, viewSource{s.Server}, &r.Params, time.Now())
+func (s *Server) PlanRecovery(
+	ctx context.Context, r api.PlanRecoveryRequestObject,
+) (api.PlanRecoveryResponseObject, error) {
+	plan, err := recovery.PlanFrom(ctx, viewSource{s}, &r.Params, time.Now())
 	if broken, ok := errors.AsType[*recovery.RequestError](err); ok {
 		return nil, invalid(broken.Member, "%s", broken.Rule)
 	} else if err != nil {
 		return nil, err
 	}
-	return ops12.PlanRecovery200JSONResponse(*plan), nil
+	return api.PlanRecovery200JSONResponse(*plan), nil
 }
 
 // viewSource implements recovery.Source with what the caller could also list.
@@ -42,9 +41,9 @@ func (v viewSource) Policies(context.Context) (all []openapi.Policy, _ error) {
 }
 
 func (v viewSource) Backups(ctx context.Context, target, series string) (openapi.BackupList, error) {
-	r := manageops.ListBackupsRequestObject{Target: target, Params: openapi.ListBackupsParams{Volume: series}}
-	answer, err := manageOps{v.s}.ListBackups(ctx, r)
-	list, _ := answer.(manageops.ListBackups200JSONResponse)
+	r := api.ListBackupsRequestObject{Target: target, Params: openapi.ListBackupsParams{Volume: series}}
+	answer, err := v.s.ListBackups(ctx, r)
+	list, _ := answer.(api.ListBackups200JSONResponse)
 	return openapi.BackupList(list), err
 }
 

@@ -4,11 +4,14 @@ import (
 	"context"
 
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/server/internal/api"
 	"github.com/gravenio/graven/store"
 )
 
-// StartReplacement implements openapi.StrictServerInterface.
-func (s *Server) StartReplacement(ctx context.Context, r openapi.StartReplacementRequestObject) (openapi.StartReplacementResponseObject, error) {
+// StartReplacement implements api.StrictServerInterface.
+func (s *Server) StartReplacement(
+	ctx context.Context, r api.StartReplacementRequestObject,
+) (api.StartReplacementResponseObject, error) {
 	l, err := s.store.StartReplacement(ctx, store.StartReplacementRequest{
 		Log: r.Log, Replica: r.Body.Replica, To: r.Body.To, IdempotencyKey: deref(r.Params.IdempotencyKey),
 	})
@@ -18,23 +21,27 @@ func (s *Server) StartReplacement(ctx context.Context, r openapi.StartReplacemen
 	if now, ok := s.store.View().Log(l.LogID); ok && now.ModRevision >= l.ModRevision {
 		l = &now // a repeated request gets the log's present state
 	}
-	return openapi.StartReplacement200JSONResponse{
+	return api.StartReplacement200JSONResponse{
 		Body:    log(l),
-		Headers: openapi.StartReplacement200ResponseHeaders{ETag: s.etag(l.ModRevision)},
+		Headers: api.StartReplacement200ResponseHeaders{ETag: s.etag(l.ModRevision)},
 	}, nil
 }
 
-// AbandonReplacement implements openapi.StrictServerInterface.
-func (s *Server) AbandonReplacement(ctx context.Context, r openapi.AbandonReplacementRequestObject) (openapi.AbandonReplacementResponseObject, error) {
+// AbandonReplacement implements api.StrictServerInterface.
+func (s *Server) AbandonReplacement(
+	ctx context.Context, r api.AbandonReplacementRequestObject,
+) (api.AbandonReplacementResponseObject, error) {
 	err := ifMatch(s.generation(), r.Params.IfMatch, func(version *int64) error { return s.store.AbandonReplacement(ctx, r.Log, written(version)) })
 	if err != nil {
 		return nil, err
 	}
-	return openapi.AbandonReplacement204Response{}, nil
+	return api.AbandonReplacement204Response{}, nil
 }
 
-// ChangeReplicas implements openapi.StrictServerInterface.
-func (s *Server) ChangeReplicas(ctx context.Context, r openapi.ChangeReplicasRequestObject) (openapi.ChangeReplicasResponseObject, error) {
+// ChangeReplicas implements api.StrictServerInterface.
+func (s *Server) ChangeReplicas(
+	ctx context.Context, r api.ChangeReplicasRequestObject,
+) (api.ChangeReplicasResponseObject, error) {
 	req := store.SetReplicasRequest{
 		Log: r.Log, Epoch: uint64(r.Body.Epoch), Nonce: r.Body.Nonce, SetVersion: uint64(r.Body.SetVersion),
 	}
@@ -50,13 +57,15 @@ func (s *Server) ChangeReplicas(ctx context.Context, r openapi.ChangeReplicasReq
 	if err != nil {
 		return nil, err
 	}
-	return openapi.ChangeReplicas200JSONResponse{
+	return api.ChangeReplicas200JSONResponse{
 		LogID: l.LogID, Epoch: int64(l.Epoch), SetVersion: int64(l.SetVersion), Replicas: replicas(l.Replicas),
 	}, nil
 }
 
-// RecordLogEvent implements openapi.StrictServerInterface.
-func (s *Server) RecordLogEvent(ctx context.Context, r openapi.RecordLogEventRequestObject) (openapi.RecordLogEventResponseObject, error) {
+// RecordLogEvent implements api.StrictServerInterface.
+func (s *Server) RecordLogEvent(
+	ctx context.Context, r api.RecordLogEventRequestObject,
+) (api.RecordLogEventResponseObject, error) {
 	b := r.Body
 	req := store.LogEventRequest{
 		Writer: store.WriterRef{Log: r.Log, WriterID: b.WriterID, Epoch: uint64(b.Epoch), Nonce: b.Nonce},
@@ -68,5 +77,5 @@ func (s *Server) RecordLogEvent(ctx context.Context, r openapi.RecordLogEventReq
 	if err := s.store.RecordLogEvent(ctx, req); err != nil {
 		return nil, err
 	}
-	return openapi.RecordLogEvent204Response{}, nil
+	return api.RecordLogEvent204Response{}, nil
 }

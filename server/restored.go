@@ -6,12 +6,14 @@ import (
 	"strings"
 
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/openapi/volumeops"
+	"github.com/gravenio/graven/server/internal/api"
 	"github.com/gravenio/graven/store"
 )
 
-// ReconcileVolume implements volumeops.StrictServerInterface.
-func (s volumeOps) ReconcileVolume(ctx context.Context, r volumeops.ReconcileVolumeRequestObject) (volumeops.ReconcileVolumeResponseObject, error) {
+// ReconcileVolume implements api.StrictServerInterface.
+func (s *Server) ReconcileVolume(
+	ctx context.Context, r api.ReconcileVolumeRequestObject,
+) (api.ReconcileVolumeResponseObject, error) {
 	b := r.Body
 	found := store.StoredVolume{
 		Moved: b.Moved, Name: b.Name, BlockSize: int(b.BlockSizeBytes), Ownership: store.Ownership{Owner: b.Owner, Groups: b.Groups}, IsClone: b.IsClone, Deleted: b.Deleted, Checkpoint: b.Checkpoint,
@@ -27,7 +29,7 @@ func (s volumeOps) ReconcileVolume(ctx context.Context, r volumeops.ReconcileVol
 	if !ok {
 		return nil, &notFoundError{"volume", r.Volume}
 	}
-	return volumeops.ReconcileVolume200JSONResponse(volumeWithClones(s.store.View(), &v)), nil
+	return api.ReconcileVolume200JSONResponse(volumeWithClones(s.store.View(), &v)), nil
 }
 
 func differences(in []store.Difference) (out []openapi.Difference) {

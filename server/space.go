@@ -9,7 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/openapi/volumeops"
+	"github.com/gravenio/graven/server/internal/api"
 	"github.com/gravenio/graven/store"
 )
 
@@ -31,11 +31,11 @@ func (c *costly[T]) get(compute func() T) T {
 	return c.last
 }
 
-// GetSpace implements volumeops.StrictServerInterface.
-func (s volumeOps) GetSpace(context.Context, volumeops.GetSpaceRequestObject) (volumeops.GetSpaceResponseObject, error) {
+// GetSpace implements api.StrictServerInterface.
+func (s *Server) GetSpace(context.Context, api.GetSpaceRequestObject) (api.GetSpaceResponseObject, error) {
 	p := s.space.get(s.store.Space)
 	loss := p.HostLoss
-	return volumeops.GetSpace200JSONResponse{
+	return api.GetSpace200JSONResponse{
 		SizeBytes: p.SizeBytes, UsedBytes: p.UsedBytes, FreeBytes: p.FreeBytes,
 		StoredBytes: p.StoredBytes, UsableBytes: p.UsableBytes, Copies: p.Copies, PromisedBytes: p.PromisedBytes,
 		SavedBytes: p.SavedBytes, NearlyFullPercent: p.FullPercent, MaxFillPercent: p.MaxFillPercent,

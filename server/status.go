@@ -7,27 +7,28 @@ import (
 
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/server/internal/api"
 	"github.com/gravenio/graven/store"
 )
 
-// GetHealth implements openapi.StrictServerInterface.
-func (s *Server) GetHealth(context.Context, openapi.GetHealthRequestObject) (openapi.GetHealthResponseObject, error) {
-	return openapi.GetHealth200TextResponse("ok\n"), nil
+// GetHealth implements api.StrictServerInterface.
+func (s *Server) GetHealth(context.Context, api.GetHealthRequestObject) (api.GetHealthResponseObject, error) {
+	return api.GetHealth200TextResponse("ok\n"), nil
 }
 
-// GetReady implements openapi.StrictServerInterface.
-func (s *Server) GetReady(context.Context, openapi.GetReadyRequestObject) (openapi.GetReadyResponseObject, error) {
+// GetReady implements api.StrictServerInterface.
+func (s *Server) GetReady(context.Context, api.GetReadyRequestObject) (api.GetReadyResponseObject, error) {
 	if err := s.store.Ready(); err != nil {
 		return nil, err
 	}
 	if err := s.store.Warning(); err != nil {
-		return openapi.GetReady200TextResponse("ready, except for writes: " + unprefixed(err) + "\n"), nil
+		return api.GetReady200TextResponse("ready, except for writes: " + unprefixed(err) + "\n"), nil
 	}
-	return openapi.GetReady200TextResponse("ready\n"), nil
+	return api.GetReady200TextResponse("ready\n"), nil
 }
 
-// GetStatus implements openapi.StrictServerInterface.
-func (s *Server) GetStatus(ctx context.Context, _ openapi.GetStatusRequestObject) (openapi.GetStatusResponseObject, error) {
+// GetStatus implements api.StrictServerInterface.
+func (s *Server) GetStatus(ctx context.Context, _ api.GetStatusRequestObject) (api.GetStatusResponseObject, error) {
 	members := s.store.ConfirmedEtcdMembers(ctx) // an operator stops the next host if the status allows it
 	view, now := s.store.View(), time.Now()
 	all := s.survey(now)
@@ -58,9 +59,9 @@ func (s *Server) GetStatus(ctx context.Context, _ openapi.GetStatusRequestObject
 	incidents := all.incidents(now)
 	body.Incidents, body.IncidentCount = incidents[:min(len(incidents), maxIncidents)], len(incidents)
 	body.Summary = summaryOf(&body)
-	return openapi.GetStatus200JSONResponse{
+	return api.GetStatus200JSONResponse{
 		Body:    body,
-		Headers: openapi.GetStatus200ResponseHeaders{GravenRevision: body.View.Revision},
+		Headers: api.GetStatus200ResponseHeaders{GravenRevision: body.View.Revision},
 	}, nil
 }
 

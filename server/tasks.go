@@ -4,11 +4,14 @@ import (
 	"context"
 
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/server/internal/api"
 	"github.com/gravenio/graven/store"
 )
 
-// ListOperators implements openapi.StrictServerInterface.
-func (s *Server) ListOperators(_ context.Context, r openapi.ListOperatorsRequestObject) (openapi.ListOperatorsResponseObject, error) {
+// ListOperators implements api.StrictServerInterface.
+func (s *Server) ListOperators(
+	_ context.Context, r api.ListOperatorsRequestObject,
+) (api.ListOperatorsResponseObject, error) {
 	last, n, err := pageStart(r.Params.Limit, r.Params.Continue)
 	if err != nil {
 		return nil, err
@@ -19,8 +22,8 @@ func (s *Server) ListOperators(_ context.Context, r openapi.ListOperatorsRequest
 	for i := range items {
 		body.Items[i] = operator(&items[i])
 	}
-	return openapi.ListOperators200JSONResponse{
-		Body: body, Headers: openapi.ListOperators200ResponseHeaders{GravenRevision: s.generation().encode(rev)},
+	return api.ListOperators200JSONResponse{
+		Body: body, Headers: api.ListOperators200ResponseHeaders{GravenRevision: s.generation().encode(rev)},
 	}, nil
 }
 
@@ -32,59 +35,72 @@ func taskMatches(o *store.Operator, p *openapi.ListOperatorsParams) bool {
 		(p.Log == nil || *p.Log == o.LogID || *p.Log == o.LogName)
 }
 
-// GetOperator implements openapi.StrictServerInterface.
-func (s *Server) GetOperator(_ context.Context, r openapi.GetOperatorRequestObject) (openapi.GetOperatorResponseObject, error) {
+// GetOperator implements api.StrictServerInterface.
+func (s *Server) GetOperator(_ context.Context, r api.GetOperatorRequestObject) (api.GetOperatorResponseObject, error) {
 	view := s.store.View()
 	rev := view.Revision()
 	o, ok := view.Operator(r.OperatorID)
 	if !ok {
 		return nil, &notFoundError{"task", r.OperatorID}
 	}
-	return openapi.GetOperator200JSONResponse{
-		Body: operator(&o), Headers: openapi.GetOperator200ResponseHeaders{GravenRevision: s.generation().encode(rev)},
+	return api.GetOperator200JSONResponse{
+		Body: operator(&o), Headers: api.GetOperator200ResponseHeaders{GravenRevision: s.generation().encode(rev)},
 	}, nil
 }
 
-// CancelOperator implements openapi.StrictServerInterface.
-func (s *Server) CancelOperator(ctx context.Context, r openapi.CancelOperatorRequestObject) (openapi.CancelOperatorResponseObject, error) {
+// CancelOperator implements api.StrictServerInterface.
+func (s *Server) CancelOperator(
+	ctx context.Context, r api.CancelOperatorRequestObject,
+) (api.CancelOperatorResponseObject, error) {
 	if err := s.store.CancelOperator(ctx, r.OperatorID); err != nil {
 		return nil, err
 	}
-	return openapi.CancelOperator204Response{}, nil
+	return api.CancelOperator204Response{}, nil
 }
 
-// PauseOperators implements openapi.StrictServerInterface.
-func (s *Server) PauseOperators(ctx context.Context, _ openapi.PauseOperatorsRequestObject) (openapi.PauseOperatorsResponseObject, error) {
+// PauseOperators implements api.StrictServerInterface.
+func (s *Server) PauseOperators(
+	ctx context.Context, _ api.PauseOperatorsRequestObject,
+) (api.PauseOperatorsResponseObject, error) {
 	now, err := s.store.PauseOperators(ctx, true)
 	if err != nil {
 		return nil, err
 	}
-	return openapi.PauseOperators200JSONResponse{
-		Body: settings(&now), Headers: openapi.PauseOperators200ResponseHeaders{ETag: s.etag(now.ModRevision)},
+	return api.PauseOperators200JSONResponse{
+		Body: settings(&now), Headers: api.PauseOperators200ResponseHeaders{ETag: s.etag(now.ModRevision)},
 	}, nil
 }
 
-// ResumeOperators implements openapi.StrictServerInterface.
-func (s *Server) ResumeOperators(ctx context.Context, _ openapi.ResumeOperatorsRequestObject) (openapi.ResumeOperatorsResponseObject, error) {
+// ResumeOperators implements api.StrictServerInterface.
+func (s *Server) ResumeOperators(
+	ctx context.Context, _ api.ResumeOperatorsRequestObject,
+) (api.ResumeOperatorsResponseObject, error) {
 	now, err := s.store.PauseOperators(ctx, false)
 	if err != nil {
 		return nil, err
 	}
-	return openapi.ResumeOperators200JSONResponse{
-		Body: settings(&now), Headers: openapi.ResumeOperators200ResponseHeaders{ETag: s.etag(now.ModRevision)},
+	return api.ResumeOperators200JSONResponse{
+		Body: settings(&now), Headers: api.ResumeOperators200ResponseHeaders{ETag: s.etag(now.ModRevision)},
 	}, nil
 }
 
-// GetOperatorSettings implements openapi.StrictServerInterface.
-func (s *Server) GetOperatorSettings(context.Context, openapi.GetOperatorSettingsRequestObject) (openapi.GetOperatorSettingsResponseObject, error) {
+// GetOperatorSettings implements api.StrictServerInterface.
+func (s *Server) GetOperatorSettings(
+	context.Context, api.GetOperatorSettingsRequestObject,
+) (api.GetOperatorSettingsResponseObject, error) {
 	now, rev := s.store.View().OperatorSettings()
-	return openapi.GetOperatorSettings200JSONResponse{
-		Body: settings(&now), Headers: openapi.GetOperatorSettings200ResponseHeaders{ETag: s.etag(now.ModRevision), GravenRevision: s.generation().encode(rev)},
+	return api.GetOperatorSettings200JSONResponse{
+		Body: settings(&now), Headers: api.GetOperatorSettings200ResponseHeaders{
+			ETag:           s.etag(now.ModRevision),
+			GravenRevision: s.generation().encode(rev),
+		},
 	}, nil
 }
 
-// SetOperatorLimits implements openapi.StrictServerInterface.
-func (s *Server) SetOperatorLimits(ctx context.Context, r openapi.SetOperatorLimitsRequestObject) (openapi.SetOperatorLimitsResponseObject, error) {
+// SetOperatorLimits implements api.StrictServerInterface.
+func (s *Server) SetOperatorLimits(
+	ctx context.Context, r api.SetOperatorLimitsRequestObject,
+) (api.SetOperatorLimitsResponseObject, error) {
 	b := r.Body
 	limits := store.OperatorLimits{
 		GraceSeconds: b.GraceSeconds, TimeoutSeconds: b.TimeoutSeconds, PerDaemon: int(b.PerDaemon), Cluster: int(b.Cluster),
@@ -99,8 +115,8 @@ func (s *Server) SetOperatorLimits(ctx context.Context, r openapi.SetOperatorLim
 	if err != nil {
 		return nil, err
 	}
-	return openapi.SetOperatorLimits200JSONResponse{
-		Body: settings(&now), Headers: openapi.SetOperatorLimits200ResponseHeaders{ETag: s.etag(now.ModRevision)},
+	return api.SetOperatorLimits200JSONResponse{
+		Body: settings(&now), Headers: api.SetOperatorLimits200ResponseHeaders{ETag: s.etag(now.ModRevision)},
 	}, nil
 }
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/gravenio/graven/internal/network/transfer"
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/openapi/volumeops"
+	"github.com/gravenio/graven/server/internal/api"
 	"github.com/gravenio/graven/store"
 )
 
@@ -24,8 +24,10 @@ func contentErrorf(t openapi.ProblemType, format string, args ...any) error {
 	return &contentError{t, fmt.Sprintf(format, args...)}
 }
 
-// ClaimTransfer implements volumeops.StrictServerInterface.
-func (s volumeOps) ClaimTransfer(ctx context.Context, r volumeops.ClaimTransferRequestObject) (volumeops.ClaimTransferResponseObject, error) {
+// ClaimTransfer implements api.StrictServerInterface.
+func (s *Server) ClaimTransfer(
+	ctx context.Context, r api.ClaimTransferRequestObject,
+) (api.ClaimTransferResponseObject, error) {
 	b := r.Body
 	if err := checkHostedClaim(ctx, b.VolumeID, b.DaemonID); err != nil {
 		return nil, err
@@ -43,9 +45,12 @@ func (s volumeOps) ClaimTransfer(ctx context.Context, r volumeops.ClaimTransferR
 		offer = s.store.View().NextTransfer(ctx, by)
 	}
 	if offer == nil {
-		return volumeops.ClaimTransfer200JSONResponse{}, nil
+		return api.ClaimTransfer200JSONResponse{}, nil
 	}
-	return volumeops.ClaimTransfer200JSONResponse{TransferID: offer.TransferID, Key: offer.Key, DaemonAddresses: offer.DaemonAddresses}, nil
+	return api.ClaimTransfer200JSONResponse{
+		TransferID: offer.TransferID, Key: offer.Key,
+		DaemonAddresses: offer.DaemonAddresses,
+	}, nil
 }
 
 // connectOwner offers a transfer until offered ends, and connects to the owner that accepts. It returns no

@@ -8,14 +8,14 @@ import (
 
 	"github.com/gravenio/graven/internal/volumes/spec"
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/openapi/manageops"
+	"github.com/gravenio/graven/server/internal/api"
 	"github.com/gravenio/graven/store"
 )
 
-// ResizeVolume implements openapi.StrictServerInterface.
+// ResizeVolume implements api.StrictServerInterface.
 func (s *Server) ResizeVolume(
-	ctx context.Context, r openapi.ResizeVolumeRequestObject,
-) (_ openapi.ResizeVolumeResponseObject, err error) {
+	ctx context.Context, r api.ResizeVolumeRequestObject,
+) (_ api.ResizeVolumeResponseObject, err error) {
 	switch b := r.Body; {
 	case b.BlockSizeBytes == 0 && b.SizeBytes == 0:
 		err = invalid("size_bytes", "is required")
@@ -42,13 +42,13 @@ func (s *Server) ResizeVolume(
 	if err != nil {
 		return nil, err
 	}
-	return openapi.ResizeVolume204Response{}, nil
+	return api.ResizeVolume204Response{}, nil
 }
 
-// UpdateVolume implements manageops.StrictServerInterface.
-func (s manageOps) UpdateVolume(
-	ctx context.Context, r manageops.UpdateVolumeRequestObject,
-) (manageops.UpdateVolumeResponseObject, error) {
+// UpdateVolume implements api.StrictServerInterface.
+func (s *Server) UpdateVolume(
+	ctx context.Context, r api.UpdateVolumeRequestObject,
+) (api.UpdateVolumeResponseObject, error) {
 	id, err := s.once(ctx, []any{"update", r.Volume, r.Body}, s.volumeID(ctx, r.Volume), func(id string) error {
 		b, err := s.readUpdateOptions(id, *r.Body)
 		if err != nil {
@@ -67,9 +67,9 @@ func (s manageOps) UpdateVolume(
 	if !ok {
 		return nil, &notFoundError{"volume", r.Volume}
 	}
-	return manageops.UpdateVolume200JSONResponse{
+	return api.UpdateVolume200JSONResponse{
 		Body:    volumeWithClones(view, &now),
-		Headers: manageops.UpdateVolume200ResponseHeaders{ETag: s.etag(now.ModRevision)},
+		Headers: api.UpdateVolume200ResponseHeaders{ETag: s.etag(now.ModRevision)},
 	}, nil
 }
 

@@ -7,16 +7,17 @@ import (
 
 	"github.com/gravenio/graven/internal/volumes/spec"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/server/internal/api"
 	"github.com/gravenio/graven/store"
 )
 
 // defaultVolumeLog is the capacity of a volume's log if the request names none.
 const defaultVolumeLog = 256 << 20
 
-// CreateVolume implements openapi.StrictServerInterface.
+// CreateVolume implements api.StrictServerInterface.
 func (s *Server) CreateVolume(
-	ctx context.Context, r openapi.CreateVolumeRequestObject,
-) (_ openapi.CreateVolumeResponseObject, err error) {
+	ctx context.Context, r api.CreateVolumeRequestObject,
+) (_ api.CreateVolumeResponseObject, err error) {
 	if err := s.readCreateOptions(r.Body); err != nil {
 		return nil, err
 	}
@@ -46,9 +47,9 @@ func (s *Server) CreateVolume(
 	}
 	body := volume(v)
 	addSpareHostRisk(s.store.View(), &body)
-	return openapi.CreateVolume201JSONResponse{
+	return api.CreateVolume201JSONResponse{
 		Body:    body,
-		Headers: openapi.CreateVolume201ResponseHeaders{ETag: s.etag(v.ModRevision), Location: "/v1/volumes/" + v.Name},
+		Headers: api.CreateVolume201ResponseHeaders{ETag: s.etag(v.ModRevision), Location: "/v1/volumes/" + v.Name},
 	}, nil
 }
 

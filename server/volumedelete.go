@@ -4,12 +4,13 @@ import (
 	"context"
 
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/server/internal/api"
 )
 
-// DeleteVolume implements openapi.StrictServerInterface.
+// DeleteVolume implements api.StrictServerInterface.
 func (s *Server) DeleteVolume(
-	ctx context.Context, r openapi.DeleteVolumeRequestObject,
-) (_ openapi.DeleteVolumeResponseObject, err error) {
+	ctx context.Context, r api.DeleteVolumeRequestObject,
+) (_ api.DeleteVolumeResponseObject, err error) {
 	q, p := r.Params, preferenceIn(ctx)
 	origin, hasOptions := deref(q.EmptiedOrigin), q.WithSnapshots != nil || q.KeepObjects != nil
 	switch {
@@ -34,5 +35,5 @@ func (s *Server) DeleteVolume(
 	if err != nil {
 		return nil, err
 	}
-	return openapi.DeleteVolume204Response{}, nil
+	return api.DeleteVolume204Response{}, nil
 }

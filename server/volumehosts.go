@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/server/internal/api"
 	"github.com/gravenio/graven/store"
 	"github.com/gravenio/graven/volume/hostlist"
 )
@@ -16,19 +17,21 @@ const (
 	hostsWait = 20 * time.Second
 )
 
-// GetVolumeHosts implements openapi.StrictServerInterface.
-func (s *Server) GetVolumeHosts(ctx context.Context, r openapi.GetVolumeHostsRequestObject) (openapi.GetVolumeHostsResponseObject, error) {
+// GetVolumeHosts implements api.StrictServerInterface.
+func (s *Server) GetVolumeHosts(
+	ctx context.Context, r api.GetVolumeHostsRequestObject,
+) (api.GetVolumeHostsResponseObject, error) {
 	wait, cancel := s.held(ctx, hostsWait)
 	defer cancel()
 	h, err := s.store.VolumeHosts(ctx, r.Volume, r.Params.Known, wait.Done())
 	if err != nil {
 		return nil, err
 	}
-	return openapi.GetVolumeHosts200JSONResponse(volumeHosts(h)), nil
+	return api.GetVolumeHosts200JSONResponse(volumeHosts(h)), nil
 }
 
-// ListHost implements openapi.StrictServerInterface.
-func (s *Server) ListHost(ctx context.Context, r openapi.ListHostRequestObject) (openapi.ListHostResponseObject, error) {
+// ListHost implements api.StrictServerInterface.
+func (s *Server) ListHost(ctx context.Context, r api.ListHostRequestObject) (api.ListHostResponseObject, error) {
 	if err := s.store.View().CheckClientLevel(r.Volume, int(r.Body.ClientLevel)); err != nil {
 		return nil, err
 	}
@@ -39,26 +42,30 @@ func (s *Server) ListHost(ctx context.Context, r openapi.ListHostRequestObject) 
 	if err != nil {
 		return nil, err
 	}
-	return openapi.ListHost200JSONResponse(volumeHosts(h)), nil
+	return api.ListHost200JSONResponse(volumeHosts(h)), nil
 }
 
-// ReleaseHost implements openapi.StrictServerInterface.
-func (s *Server) ReleaseHost(ctx context.Context, r openapi.ReleaseHostRequestObject) (openapi.ReleaseHostResponseObject, error) {
+// ReleaseHost implements api.StrictServerInterface.
+func (s *Server) ReleaseHost(
+	ctx context.Context, r api.ReleaseHostRequestObject,
+) (api.ReleaseHostResponseObject, error) {
 	if err := s.store.ReleaseHost(ctx, r.Volume, r.EntryID); err != nil {
 		return nil, err
 	}
-	return openapi.ReleaseHost204Response{}, nil
+	return api.ReleaseHost204Response{}, nil
 }
 
-// AnnounceGateway implements openapi.StrictServerInterface.
-func (s *Server) AnnounceGateway(ctx context.Context, r openapi.AnnounceGatewayRequestObject) (openapi.AnnounceGatewayResponseObject, error) {
+// AnnounceGateway implements api.StrictServerInterface.
+func (s *Server) AnnounceGateway(
+	ctx context.Context, r api.AnnounceGatewayRequestObject,
+) (api.AnnounceGatewayResponseObject, error) {
 	if err := s.store.View().CheckClientLevel(r.Volume, int(r.Body.ClientLevel)); err != nil && !r.Body.Ending {
 		return nil, err
 	}
 	if err := s.store.AnnounceGateway(ctx, r.Volume, r.EntryID, store.HostGateway{Address: r.Body.Address, Key: r.Body.Key}, r.Body.Ending); err != nil {
 		return nil, err
 	}
-	return openapi.AnnounceGateway204Response{}, nil
+	return api.AnnounceGateway204Response{}, nil
 }
 
 func volumeHosts(h *store.VolumeHosts) openapi.VolumeHosts {

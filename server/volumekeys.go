@@ -9,7 +9,7 @@ import (
 
 	"github.com/gravenio/graven/internal/volumes/datakeys"
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/openapi/manageops"
+	"github.com/gravenio/graven/server/internal/api"
 	"github.com/gravenio/graven/store"
 )
 
@@ -107,19 +107,19 @@ func (s *Server) keysForDownload(ctx context.Context, volumeID string) ([]byte, 
 	return nil, nil
 }
 
-func (s manageOps) UnwrapVolumeKeys(
-	ctx context.Context, r manageops.UnwrapVolumeKeysRequestObject,
-) (manageops.UnwrapVolumeKeysResponseObject, error) {
+func (s *Server) UnwrapVolumeKeys(
+	ctx context.Context, r api.UnwrapVolumeKeysRequestObject,
+) (api.UnwrapVolumeKeysResponseObject, error) {
 	_, keys, err := s.unwrapForOwner(ctx, r.Volume, r.Body.Keys)
 	if err != nil {
 		return nil, err
 	}
-	return manageops.UnwrapVolumeKeys200JSONResponse{DataKeys: keys}, nil
+	return api.UnwrapVolumeKeys200JSONResponse{DataKeys: keys}, nil
 }
 
-func (s manageOps) RewrapVolumeKeys(
-	ctx context.Context, r manageops.RewrapVolumeKeysRequestObject,
-) (manageops.RewrapVolumeKeysResponseObject, error) {
+func (s *Server) RewrapVolumeKeys(
+	ctx context.Context, r api.RewrapVolumeKeysRequestObject,
+) (api.RewrapVolumeKeysResponseObject, error) {
 	b := r.Body
 	id, keys, err := s.unwrapForOwner(ctx, r.Volume, b.Keys)
 	if err != nil {
@@ -133,12 +133,12 @@ func (s manageOps) RewrapVolumeKeys(
 	if err := s.store.SetVolumeKeys(ctx, id, w, *next, true); err != nil {
 		return nil, err
 	}
-	return manageops.RewrapVolumeKeys200JSONResponse(*next), nil
+	return api.RewrapVolumeKeys200JSONResponse(*next), nil
 }
 
-func (s manageOps) RecordVolumeKeys(
-	ctx context.Context, r manageops.RecordVolumeKeysRequestObject,
-) (manageops.RecordVolumeKeysResponseObject, error) {
+func (s *Server) RecordVolumeKeys(
+	ctx context.Context, r api.RecordVolumeKeysRequestObject,
+) (api.RecordVolumeKeysResponseObject, error) {
 	b := r.Body
 	w := store.WriterRef{WriterID: b.WriterID, Epoch: uint64(b.Epoch), Nonce: b.Nonce}
 	var err error
@@ -150,5 +150,5 @@ func (s manageOps) RecordVolumeKeys(
 	if err != nil {
 		return nil, err
 	}
-	return manageops.RecordVolumeKeys204Response{}, nil
+	return api.RecordVolumeKeys204Response{}, nil
 }

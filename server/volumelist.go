@@ -9,16 +9,17 @@ import (
 
 	"github.com/gravenio/graven/internal/volumes/volumeorder"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/server/internal/api"
 	"github.com/gravenio/graven/store"
 )
 
 // recentSteps is the length of a volume's recent_iops.
 const recentSteps = 20
 
-// ListVolumes implements openapi.StrictServerInterface.
+// ListVolumes implements api.StrictServerInterface.
 func (s *Server) ListVolumes(
-	_ context.Context, r openapi.ListVolumesRequestObject,
-) (openapi.ListVolumesResponseObject, error) {
+	_ context.Context, r api.ListVolumesRequestObject,
+) (api.ListVolumesResponseObject, error) {
 	p, view, page := &r.Params, s.store.View(), s.volumesByName
 	if p.Sort != nil || deref(p.Reverse) {
 		page = s.sortedVolumes
@@ -36,9 +37,9 @@ func (s *Server) ListVolumes(
 	if deref(p.Unlisted) {
 		body.Unlisted, body.Retired = view.UnlistedVolumes()
 	}
-	return openapi.ListVolumes200JSONResponse{
+	return api.ListVolumes200JSONResponse{
 		Body:    body,
-		Headers: openapi.ListVolumes200ResponseHeaders{GravenRevision: s.generation().encode(rev)},
+		Headers: api.ListVolumes200ResponseHeaders{GravenRevision: s.generation().encode(rev)},
 	}, nil
 }
 

@@ -5,11 +5,14 @@ import (
 	"context"
 
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/server/internal/api"
 	"github.com/gravenio/graven/store"
 )
 
-// ReplaceVolumeLog implements openapi.StrictServerInterface.
-func (s *Server) ReplaceVolumeLog(ctx context.Context, r openapi.ReplaceVolumeLogRequestObject) (openapi.ReplaceVolumeLogResponseObject, error) {
+// ReplaceVolumeLog implements api.StrictServerInterface.
+func (s *Server) ReplaceVolumeLog(
+	ctx context.Context, r api.ReplaceVolumeLogRequestObject,
+) (api.ReplaceVolumeLogResponseObject, error) {
 	key := deref(r.Params.IdempotencyKey)
 	hash, err := hashOf(r) // with the volume
 	if err != nil {
@@ -27,9 +30,9 @@ func (s *Server) ReplaceVolumeLog(ctx context.Context, r openapi.ReplaceVolumeLo
 	if now, ok := s.store.View().Volume(v.VolumeID); ok {
 		v = &now
 	}
-	return openapi.ReplaceVolumeLog201JSONResponse{
+	return api.ReplaceVolumeLog201JSONResponse{
 		Body:    volume(v),
-		Headers: openapi.ReplaceVolumeLog201ResponseHeaders{ETag: s.etag(v.ModRevision)},
+		Headers: api.ReplaceVolumeLog201ResponseHeaders{ETag: s.etag(v.ModRevision)},
 	}, nil
 }
 

@@ -5,11 +5,12 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/server/internal/api"
 	"github.com/gravenio/graven/store"
 )
 
-// GetVolume implements openapi.StrictServerInterface.
-func (s *Server) GetVolume(_ context.Context, r openapi.GetVolumeRequestObject) (openapi.GetVolumeResponseObject, error) {
+// GetVolume implements api.StrictServerInterface.
+func (s *Server) GetVolume(_ context.Context, r api.GetVolumeRequestObject) (api.GetVolumeResponseObject, error) {
 	view := s.store.View()
 	rev := view.Revision()
 	v, ok := view.Volume(r.Volume)
@@ -17,9 +18,12 @@ func (s *Server) GetVolume(_ context.Context, r openapi.GetVolumeRequestObject) 
 		return nil, &notFoundError{"volume", r.Volume}
 	}
 	body := volumeWithClones(view, &v)
-	return openapi.GetVolume200JSONResponse{
-		Body:    body,
-		Headers: openapi.GetVolume200ResponseHeaders{ETag: s.etag(v.ModRevision), GravenRevision: s.generation().encode(rev)},
+	return api.GetVolume200JSONResponse{
+		Body: body,
+		Headers: api.GetVolume200ResponseHeaders{
+			ETag:           s.etag(v.ModRevision),
+			GravenRevision: s.generation().encode(rev),
+		},
 	}, nil
 }
 
@@ -35,8 +39,10 @@ func volumeWithClones(view *store.View, v *store.Volume) openapi.Volume {
 	return body
 }
 
-// RetireVolume implements openapi.StrictServerInterface.
-func (s *Server) RetireVolume(ctx context.Context, r openapi.RetireVolumeRequestObject) (openapi.RetireVolumeResponseObject, error) {
+// RetireVolume implements api.StrictServerInterface.
+func (s *Server) RetireVolume(
+	ctx context.Context, r api.RetireVolumeRequestObject,
+) (api.RetireVolumeResponseObject, error) {
 	var left *store.RetiredVolume
 	err := ifMatch(s.generation(), r.Params.IfMatch, func(version *int64) (err error) {
 		left, err = s.store.RetireVolume(ctx, r.Volume, written(version))
@@ -45,7 +51,7 @@ func (s *Server) RetireVolume(ctx context.Context, r openapi.RetireVolumeRequest
 	if err != nil {
 		return nil, err
 	}
-	return openapi.RetireVolume200JSONResponse(*retired(left)), nil
+	return api.RetireVolume200JSONResponse(*retired(left)), nil
 }
 
 func retired(r *store.RetiredVolume) *openapi.RetiredVolume {
@@ -55,49 +61,57 @@ func retired(r *store.RetiredVolume) *openapi.RetiredVolume {
 	return &openapi.RetiredVolume{Checkpoint: r.Checkpoint, Clones: append([]string{}, r.Clones...)}
 }
 
-// RenameVolume implements openapi.StrictServerInterface.
-func (s *Server) RenameVolume(ctx context.Context, r openapi.RenameVolumeRequestObject) (openapi.RenameVolumeResponseObject, error) {
+// RenameVolume implements api.StrictServerInterface.
+func (s *Server) RenameVolume(
+	ctx context.Context, r api.RenameVolumeRequestObject,
+) (api.RenameVolumeResponseObject, error) {
 	err := s.ifUnchanged(ctx, r.Volume, func(ctx context.Context, id string) error {
 		return s.store.RenameVolume(ctx, id, r.Body.Name)
 	})
 	if err != nil {
 		return nil, err
 	}
-	return openapi.RenameVolume204Response{}, nil
+	return api.RenameVolume204Response{}, nil
 }
 
-// MoveVolumeStore implements openapi.StrictServerInterface.
-func (s *Server) MoveVolumeStore(ctx context.Context, r openapi.MoveVolumeStoreRequestObject) (openapi.MoveVolumeStoreResponseObject, error) {
+// MoveVolumeStore implements api.StrictServerInterface.
+func (s *Server) MoveVolumeStore(
+	ctx context.Context, r api.MoveVolumeStoreRequestObject,
+) (api.MoveVolumeStoreResponseObject, error) {
 	err := ifMatch(s.generation(), r.Params.IfMatch, func(version *int64) error {
 		return s.store.MoveVolumeStore(ctx, r.Volume, storeStores([]openapi.VolumeStore{*r.Body})[0], written(version))
 	})
 	if err != nil {
 		return nil, err
 	}
-	return openapi.MoveVolumeStore204Response{}, nil
+	return api.MoveVolumeStore204Response{}, nil
 }
 
-// MoveVolume implements openapi.StrictServerInterface.
-func (s *Server) MoveVolume(ctx context.Context, r openapi.MoveVolumeRequestObject) (openapi.MoveVolumeResponseObject, error) {
+// MoveVolume implements api.StrictServerInterface.
+func (s *Server) MoveVolume(ctx context.Context, r api.MoveVolumeRequestObject) (api.MoveVolumeResponseObject, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.o.GatewayTimeout)
 	defer cancel()
 	if err := s.store.MoveVolume(ctx, r.Volume, storeStores([]openapi.VolumeStore{*r.Body})[0]); err != nil {
 		return nil, err
 	}
-	return openapi.MoveVolume204Response{}, nil
+	return api.MoveVolume204Response{}, nil
 }
 
-// VolumeArrived implements openapi.StrictServerInterface.
-func (s *Server) VolumeArrived(ctx context.Context, r openapi.VolumeArrivedRequestObject) (openapi.VolumeArrivedResponseObject, error) {
+// VolumeArrived implements api.StrictServerInterface.
+func (s *Server) VolumeArrived(
+	ctx context.Context, r api.VolumeArrivedRequestObject,
+) (api.VolumeArrivedResponseObject, error) {
 	b := r.Body
 	if err := s.store.VolumeArrived(ctx, r.Volume, store.WriterRef{WriterID: b.WriterID, Epoch: uint64(b.Epoch), Nonce: b.Nonce}, b.StoreID, b.Emptied); err != nil {
 		return nil, err
 	}
-	return openapi.VolumeArrived204Response{}, nil
+	return api.VolumeArrived204Response{}, nil
 }
 
-// ReportVolume implements openapi.StrictServerInterface.
-func (s *Server) ReportVolume(ctx context.Context, r openapi.ReportVolumeRequestObject) (openapi.ReportVolumeResponseObject, error) {
+// ReportVolume implements api.StrictServerInterface.
+func (s *Server) ReportVolume(
+	ctx context.Context, r api.ReportVolumeRequestObject,
+) (api.ReportVolumeResponseObject, error) {
 	b := r.Body
 	err := s.store.ReportVolume(ctx, r.Volume, store.WriterRef{WriterID: b.WriterID, Epoch: uint64(b.Epoch), Nonce: b.Nonce}, store.VolumeReport{
 		UsedBytes: b.UsedBytes, StoredBytes: b.StoredBytes, UnstoredBytes: b.UnstoredBytes, UnstoredSince: ago(b.UnstoredSeconds),
@@ -109,7 +123,7 @@ func (s *Server) ReportVolume(ctx context.Context, r openapi.ReportVolumeRequest
 	if err != nil {
 		return nil, err
 	}
-	return openapi.ReportVolume204Response{}, nil
+	return api.ReportVolume204Response{}, nil
 }
 
 // ago returns the time that many seconds before now; zero for 0.

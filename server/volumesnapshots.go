@@ -10,15 +10,17 @@ import (
 
 	"github.com/gravenio/graven/internal/volumes/imported"
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/openapi/manageops"
+	"github.com/gravenio/graven/server/internal/api"
 	"github.com/gravenio/graven/store"
 )
 
 // snapshotTasksPath is the route on which gateways wait for tasks.
 const snapshotTasksPath = "/v1/volumes/{volume}/snapshot-tasks"
 
-// ListSnapshots implements openapi.StrictServerInterface.
-func (s *Server) ListSnapshots(_ context.Context, r openapi.ListSnapshotsRequestObject) (openapi.ListSnapshotsResponseObject, error) {
+// ListSnapshots implements api.StrictServerInterface.
+func (s *Server) ListSnapshots(
+	_ context.Context, r api.ListSnapshotsRequestObject,
+) (api.ListSnapshotsResponseObject, error) {
 	view := s.store.View()
 	rev := view.Revision()
 	all, ok := view.Snapshots(r.Volume)
@@ -29,16 +31,16 @@ func (s *Server) ListSnapshots(_ context.Context, r openapi.ListSnapshotsRequest
 	for i := range all {
 		body.Items[i] = volumeSnapshot(&all[i])
 	}
-	return openapi.ListSnapshots200JSONResponse{
+	return api.ListSnapshots200JSONResponse{
 		Body:    body,
-		Headers: openapi.ListSnapshots200ResponseHeaders{GravenRevision: s.generation().encode(rev)},
+		Headers: api.ListSnapshots200ResponseHeaders{GravenRevision: s.generation().encode(rev)},
 	}, nil
 }
 
-// GetSnapshot implements manageops.StrictServerInterface.
-func (s manageOps) GetSnapshot(
-	_ context.Context, r manageops.GetSnapshotRequestObject,
-) (manageops.GetSnapshotResponseObject, error) {
+// GetSnapshot implements api.StrictServerInterface.
+func (s *Server) GetSnapshot(
+	_ context.Context, r api.GetSnapshotRequestObject,
+) (api.GetSnapshotResponseObject, error) {
 	all, ok := s.store.View().Snapshots(r.Volume)
 	if !ok {
 		return nil, &notFoundError{"volume", r.Volume}
@@ -47,15 +49,17 @@ func (s manageOps) GetSnapshot(
 	if i < 0 {
 		return nil, &notFoundError{"snapshot", r.Volume + "@" + r.Snapshot}
 	}
-	return manageops.GetSnapshot200JSONResponse(volumeSnapshot(&all[i])), nil
+	return api.GetSnapshot200JSONResponse(volumeSnapshot(&all[i])), nil
 }
 
 func snapshotIndex(all []store.Snapshot, idOrName string) int {
 	return slices.IndexFunc(all, func(one store.Snapshot) bool { return one.SnapshotID == idOrName || one.Name == idOrName })
 }
 
-// CreateSnapshot implements openapi.StrictServerInterface.
-func (s *Server) CreateSnapshot(ctx context.Context, r openapi.CreateSnapshotRequestObject) (openapi.CreateSnapshotResponseObject, error) {
+// CreateSnapshot implements api.StrictServerInterface.
+func (s *Server) CreateSnapshot(
+	ctx context.Context, r api.CreateSnapshotRequestObject,
+) (api.CreateSnapshotResponseObject, error) {
 	if g := r.Body.Group; g != nil {
 		ctx, cancel := context.WithTimeout(ctx, s.o.GatewayTimeout)
 		defer cancel()
@@ -64,9 +68,9 @@ func (s *Server) CreateSnapshot(ctx context.Context, r openapi.CreateSnapshotReq
 		case err != nil:
 			return nil, err
 		case made == nil:
-			return openapi.CreateSnapshot204Response{}, nil
+			return api.CreateSnapshot204Response{}, nil
 		}
-		return openapi.CreateSnapshot201JSONResponse(volumeSnapshot(made)), nil
+		return api.CreateSnapshot201JSONResponse(volumeSnapshot(made)), nil
 	}
 	var made *store.Snapshot
 	request := openapi.JobRequest{Kind: openapi.JobSnapshot, Volume: r.Volume, Snapshot: r.Body.Name}
@@ -78,15 +82,17 @@ func (s *Server) CreateSnapshot(ctx context.Context, r openapi.CreateSnapshotReq
 	case err != nil:
 		return nil, err
 	case done == nil:
-		return openapi.CreateSnapshot201JSONResponse(volumeSnapshot(made)), nil
+		return api.CreateSnapshot201JSONResponse(volumeSnapshot(made)), nil
 	case done.Result == nil || len(done.Result.Snapshots) == 0:
 		return nil, fmt.Errorf("job %s is done, and names no snapshot: %w", done.JobID, store.ErrConflict)
 	}
-	return openapi.CreateSnapshot201JSONResponse(done.Result.Snapshots[0]), nil
+	return api.CreateSnapshot201JSONResponse(done.Result.Snapshots[0]), nil
 }
 
-// DeleteSnapshot implements openapi.StrictServerInterface.
-func (s *Server) DeleteSnapshot(ctx context.Context, r openapi.DeleteSnapshotRequestObject) (openapi.DeleteSnapshotResponseObject, error) {
+// DeleteSnapshot implements api.StrictServerInterface.
+func (s *Server) DeleteSnapshot(
+	ctx context.Context, r api.DeleteSnapshotRequestObject,
+) (api.DeleteSnapshotResponseObject, error) {
 	_, err := s.once(ctx, r, s.snapshotID(ctx, r.Volume, r.Snapshot), func(id string) error {
 		request := openapi.JobRequest{Kind: openapi.JobDeleteSnapshot, Volume: r.Volume, Snapshot: id}
 		_, err := s.stepOrJob(ctx, request, func(ctx context.Context) error { return s.store.DeleteSnapshot(ctx, r.Volume, id) })
@@ -95,11 +101,13 @@ func (s *Server) DeleteSnapshot(ctx context.Context, r openapi.DeleteSnapshotReq
 	if err != nil {
 		return nil, err
 	}
-	return openapi.DeleteSnapshot204Response{}, nil
+	return api.DeleteSnapshot204Response{}, nil
 }
 
-// NextSnapshotTask implements openapi.StrictServerInterface.
-func (s *Server) NextSnapshotTask(ctx context.Context, r openapi.NextSnapshotTaskRequestObject) (openapi.NextSnapshotTaskResponseObject, error) {
+// NextSnapshotTask implements api.StrictServerInterface.
+func (s *Server) NextSnapshotTask(
+	ctx context.Context, r api.NextSnapshotTaskRequestObject,
+) (api.NextSnapshotTaskResponseObject, error) {
 	b := r.Body
 	w := store.WriterRef{WriterID: b.WriterID, Epoch: uint64(b.Epoch), Nonce: b.Nonce}
 	if err := s.store.ReportSnapshots(ctx, r.Volume, w, snapshotReport(b)); err != nil {
@@ -112,7 +120,7 @@ func (s *Server) NextSnapshotTask(ctx context.Context, r openapi.NextSnapshotTas
 	}
 	ctx, cancel := s.held(ctx, time.Duration(b.WaitSeconds)*time.Second)
 	defer cancel()
-	var answer openapi.NextSnapshotTask200JSONResponse
+	var answer api.NextSnapshotTask200JSONResponse
 	if t := view.NextSnapshotTask(ctx, v.VolumeID, !b.NoReleases); t != nil {
 		answer.Task = &openapi.SnapshotTask{TaskID: t.TaskID, Kind: openapi.SnapshotTaskKind(t.Kind), SnapshotID: t.SnapshotID, Name: t.Name, SizeBytes: t.SizeBytes, Reconnect: t.Reconnect, Epoch: t.Epoch}
 	}

@@ -121,7 +121,7 @@ func TestSnapshots(t *testing.T) {
 		t.Errorf("the volume has %d snapshots", v.SnapshotCount)
 	}
 	for _, which := range []string{"2026-03-02T06:00+01", list[1].SnapshotID} {
-		rsp, err := c.api().DeleteSnapshotWithResponse(t.Context(), "v1", which, apicall.AsStep)
+		rsp, err := c.api().DeleteSnapshotWithResponse(t.Context(), "v1", which, nil, apicall.AsStep)
 		if err != nil || rsp.StatusCode() != http.StatusNoContent {
 			t.Errorf("delete %s: %v, %s", which, err, rsp.Body)
 		}

@@ -5,11 +5,12 @@ import (
 	"strings"
 
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/server/internal/api"
 	"github.com/gravenio/graven/store"
 )
 
-// OpenLog implements openapi.StrictServerInterface.
-func (s *Server) OpenLog(ctx context.Context, r openapi.OpenLogRequestObject) (openapi.OpenLogResponseObject, error) {
+// OpenLog implements api.StrictServerInterface.
+func (s *Server) OpenLog(ctx context.Context, r api.OpenLogRequestObject) (api.OpenLogResponseObject, error) {
 	request, err := openRequest(ctx, r.Log, r.Body)
 	if err != nil {
 		return nil, err
@@ -19,7 +20,7 @@ func (s *Server) OpenLog(ctx context.Context, r openapi.OpenLogRequestObject) (o
 	if err != nil {
 		return nil, err
 	}
-	return openapi.OpenLog200JSONResponse{
+	return api.OpenLog200JSONResponse{
 		LogID: got.LogID, Name: got.Name, ClusterID: got.ClusterID, WriterID: got.WriterID,
 		Epoch: int64(got.Epoch), Nonce: got.Nonce, SetVersion: int64(got.SetVersion),
 		AckQuorum: int32(got.AckQuorum), CapacityBytes: got.CapacityBytes, Grant: got.Grant,
@@ -38,8 +39,8 @@ func openRequest(ctx context.Context, log string, b *openapi.OpenLogRequest) (st
 	}, err
 }
 
-// RenewLog implements openapi.StrictServerInterface.
-func (s *Server) RenewLog(ctx context.Context, r openapi.RenewLogRequestObject) (openapi.RenewLogResponseObject, error) {
+// RenewLog implements api.StrictServerInterface.
+func (s *Server) RenewLog(ctx context.Context, r api.RenewLogRequestObject) (api.RenewLogResponseObject, error) {
 	if r.Body.OpenedAs != nil {
 		opened, err := openRequest(ctx, r.Log, r.Body.OpenedAs)
 		if err == nil {
@@ -53,19 +54,19 @@ func (s *Server) RenewLog(ctx context.Context, r openapi.RenewLogRequestObject) 
 	if err != nil {
 		return nil, err
 	}
-	return openapi.RenewLog200JSONResponse{
+	return api.RenewLog200JSONResponse{
 		LeaseTTLSeconds: wholeSeconds(got.LeaseTTL), RenewEverySeconds: got.RenewEvery.Seconds(),
 		SetVersion: int64(got.SetVersion), Replicas: s.endpoints(got.Replicas), Operators: assignments(got.Steps),
 		Grant: got.Grant,
 	}, nil
 }
 
-// CloseLog implements openapi.StrictServerInterface.
-func (s *Server) CloseLog(ctx context.Context, r openapi.CloseLogRequestObject) (openapi.CloseLogResponseObject, error) {
+// CloseLog implements api.StrictServerInterface.
+func (s *Server) CloseLog(ctx context.Context, r api.CloseLogRequestObject) (api.CloseLogResponseObject, error) {
 	if err := s.store.CloseLog(ctx, writerRef(r.Log, r.Body)); err != nil {
 		return nil, err
 	}
-	return openapi.CloseLog204Response{}, nil
+	return api.CloseLog204Response{}, nil
 }
 
 func writerRef(log string, b *openapi.WriterRequest) store.WriterRef {

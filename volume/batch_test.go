@@ -37,7 +37,7 @@ func TestReadBatch(t *testing.T) {
 		}
 		counted = 0
 		store.trips.Store(0)
-		v.ReadBatch(ctx, reads)
+		v.TryReads(ctx, reads, fastread.Means{Trip: true})
 		for _, c := range slices.DeleteFunc(reads, func(c fastread.Read) bool { return c.State != fastread.Done }) {
 			if done = append(done, c.Off); !bytes.Equal(c.P, want[c.Off:][:len(c.P)]) {
 				t.Errorf("wrong bytes at %d", c.Off)

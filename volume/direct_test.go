@@ -81,12 +81,13 @@ func (c *coldDisk) queue(off, n uint64) (fastread.State, <-chan bool) {
 	var batch direct.Batch
 	defer batch.Submit()
 	p, ended := make([]byte, n), make(chan bool, 1)
-	return c.v.FetchOrQueue(c.t.Context(), p, off, &batch, func(ok bool) {
+	then := func(ok bool) {
 		if ok && !bytes.Equal(p, numbered(off, n)) {
 			c.t.Errorf("the read at %d has succeeded with other bytes", off)
 		}
 		ended <- ok
-	}), ended
+	}
+	return fastread.TryOne(c.t.Context(), c.v, p, off, fastread.Means{Queue: &batch, Then: then}), ended
 }
 
 func (c *coldDisk) isCached(place int) bool {

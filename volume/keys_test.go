@@ -212,7 +212,7 @@ func TestQueuedReadIsDecrypted(t *testing.T) {
 		aiotest.Uncache(t, filepath.Join(dir, v.opts.ID.String(), "s"))
 		var batch direct.Batch
 		p, ended := make([]byte, 3*block), make(chan bool, 1)
-		state := v.FetchOrQueue(ctx, p, off, &batch, func(ok bool) { ended <- ok })
+		state := fastread.TryOne(ctx, v, p, off, fastread.Means{Queue: &batch, Then: func(ok bool) { ended <- ok }})
 		batch.Submit()
 		queued := state == fastread.Queued && <-ended
 		if queued && !bytes.Equal(p, marked(off, 3*block)) {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 
-	"github.com/gravenio/graven/volume/internal/direct"
 	"github.com/gravenio/graven/volume/internal/fastread"
 	"github.com/gravenio/graven/volume/internal/gather"
 )
@@ -119,27 +118,4 @@ func (v *Volume) ReadNow(ctx context.Context, p []byte, off uint64) bool {
 func (v *Volume) Batches() bool {
 	store, ok := v.reader.store.backend.(gather.Store)
 	return ok && store.GathersAll()
-}
-
-// Fetch is ReadNow. begun is always false.
-//
-// Deprecated: use [Volume.ReadNow].
-func (v *Volume) Fetch(ctx context.Context, p []byte, off uint64) (done, begun bool) {
-	return v.ReadNow(ctx, p, off), false
-}
-
-// FetchOrQueue is TryReads for one read, with a queue.
-//
-// Deprecated: use [Volume.ReadNow].
-func (v *Volume) FetchOrQueue(
-	ctx context.Context, p []byte, off uint64, batch *direct.Batch, then func(ok bool),
-) fastread.State {
-	return fastread.TryOne(ctx, v, p, off, fastread.Means{Queue: batch, Then: then})
-}
-
-// ReadBatch is TryReads with a round trip.
-//
-// Deprecated: use [Volume.Read].
-func (v *Volume) ReadBatch(ctx context.Context, reads []fastread.Read) {
-	v.TryReads(ctx, reads, fastread.Means{Trip: true})
 }

@@ -130,23 +130,6 @@ func TestOnlyALostValueGetsAWarning(t *testing.T) {
 	})
 }
 
-func TestValueOfAFormerFlagIsNamedIfReplaced(t *testing.T) {
-	t.Parallel()
-	for line, want := range map[string]bool{
-		"backup restore --of-group a --of-together b":   true,
-		"backup restore --of-together a --of-group a":   false,
-		"volume create --capacity 1G --log-capacity 2G": true,
-	} {
-		cmd, flags, err := newRootCommand(&ui.App{}).Find(strings.Fields(line))
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got := repeatWarning(cmd, flags...); (got != "") != want {
-			t.Errorf("%s: got %q; want a warning: %v", line, got, want)
-		}
-	}
-}
-
 func repeatWarning(cmd *cobra.Command, args ...string) string {
 	var out strings.Builder
 	ui.WarnOfRepeats(&out, cmd.LocalFlags(), args)

@@ -159,9 +159,6 @@ func (m *mapping) Short() int {
 	return m.cpu.Short()
 }
 
-// Expect implements [Memory].
-func (m *mapping) Expect(int64, int64) {}
-
 // Bytes returns the mapped memory, which is valid until Close.
 func (m *mapping) Bytes() []byte { return m.data }
 

@@ -38,8 +38,6 @@ type Memory interface {
 	// Short is the largest write, in bytes, for which Store and Flush are faster than
 	// Stream. It never changes.
 	Short() int
-	// Deprecated: Expect is not called.
-	Expect(off, n int64)
 	// Size returns the size in bytes, which never changes.
 	Size() int64
 	// Close releases the memory without making anything persistent.
@@ -221,13 +219,6 @@ func (m *PMem) PersistFeed(p []byte, f Feed) (err error) {
 		}
 	}
 	return m.mem.Fence()
-}
-
-// PersistOne is Persist of one span.
-//
-// Deprecated: use Persist.
-func (m *PMem) PersistOne(p []byte, off int64) error {
-	return m.Persist([]Span{{Off: off, Bytes: p}})
 }
 
 // feed starts to persist a span of p. A short append goes entirely through the cache:

@@ -128,10 +128,5 @@ func (c *CPU) Stream(dst, src []byte) {
 // Stream; 0 if Stream is always faster.
 func (c *CPU) Short() int { return c.short }
 
-// Expect does nothing.
-//
-// Deprecated: leave it out.
-func Expect([]byte) {}
-
 // Fence returns when all that this goroutine has flushed or streamed is persistent.
 func (c *CPU) Fence() { fence() }

@@ -106,9 +106,6 @@ const short = 256
 // Short implements [pmemlog.Memory].
 func (c memory) Short() int { return short }
 
-// Expect implements [pmemlog.Memory].
-func (c memory) Expect(int64, int64) {}
-
 // Size implements [pmemlog.Memory].
 func (c memory) Size() int64 { return c.m.Size() }
 
@@ -125,13 +122,6 @@ func (m *Medium) Persist(spans []pmemlog.Span) error { return m.pmem.Persist(spa
 
 // PersistFeed calls the product's medium.
 func (m *Medium) PersistFeed(p []byte, f pmemlog.Feed) error { return m.pmem.PersistFeed(p, f) }
-
-// PersistOne is Persist of one span.
-//
-// Deprecated: use Persist.
-func (m *Medium) PersistOne(p []byte, off int64) error {
-	return m.Persist([]pmemlog.Span{{Off: off, Bytes: p}})
-}
 
 // Blocks returns false: no write waits for a disk.
 func (m *Medium) Blocks() bool { return false }

@@ -56,9 +56,6 @@ func (m lines) Fence() error {
 // Short implements [pmemlog.Memory].
 func (m lines) Short() int { return 256 }
 
-// Expect implements [pmemlog.Memory].
-func (m lines) Expect(int64, int64) {}
-
 // send marks what was stored in the cache lines of [off, off+n) as flushed.
 func (d *disk) send(off, n int64) {
 	from, to := off&^(pmemlog.LineSize-1), (off+n+pmemlog.LineSize-1)&^(pmemlog.LineSize-1)

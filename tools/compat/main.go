@@ -4,7 +4,7 @@
 //
 //	compat REPOSITORY
 //
-// Each kind of promise has a file: Go packages, the HTTP contract, commands and flags, and other JSON.
+// Each kind of promise has a file: Go packages, the HTTP contract, and commands with their flags.
 package main
 
 import (
@@ -12,6 +12,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -47,7 +48,7 @@ func run(repository string) error {
 		return err
 	}
 	var found []string
-	for _, compare := range []check{compareContracts, compareJSON, comparePackages, compareCommands} {
+	for _, compare := range []check{compareContracts, comparePackages, compareCommands} {
 		changes, err := compare(released, current)
 		if err != nil {
 			return err
@@ -57,7 +58,8 @@ func run(repository string) error {
 	return report(os.Stdout, found, string(accepted))
 }
 
-// acceptedFile lists the reported changes that break nothing, or that were decided on.
+// acceptedFile lists the reported changes that break nothing, or that were decided on. A line that
+// begins with ^ is a regular expression.
 const acceptedFile = "tools/compat/accepted.txt"
 
 // report prints the changes that are not accepted. An accepted line that matches no change is an
@@ -69,7 +71,22 @@ func report(out io.Writer, found []string, acceptedText string) error {
 			accepted = append(accepted, line)
 		}
 	}
-	broken, stale := missing(found, accepted), missing(accepted, found)
+	var stale []string
+	broken := missing(found, nil)
+	for _, line := range accepted {
+		pattern := line
+		if line[0] != '^' {
+			pattern = "^" + regexp.QuoteMeta(line) + "$"
+		}
+		kind, err := regexp.Compile(pattern)
+		if err != nil {
+			return fmt.Errorf("%s: %w", acceptedFile, err)
+		}
+		if !slices.ContainsFunc(found, kind.MatchString) {
+			stale = append(stale, line)
+		}
+		broken = slices.DeleteFunc(broken, kind.MatchString)
+	}
 	for _, line := range broken {
 		fmt.Fprintln(out, line)
 	}
@@ -79,7 +96,7 @@ func report(out io.Writer, found []string, acceptedText string) error {
 	case len(stale) > 0:
 		return fmt.Errorf("delete these lines from %s, which match no change:\n%s", acceptedFile, strings.Join(stale, "\n"))
 	}
-	fmt.Fprintf(out, "compatible with the last release; accepted changes: %d\n", len(accepted))
+	fmt.Fprintf(out, "compatible with the last release; accepted changes: %d\n", len(found))
 	return nil
 }
 

@@ -58,7 +58,8 @@ func atClaim(f func(jobID, claimID string)) func(http.ResponseWriter, *http.Requ
 // listedJobs returns the volume's jobs, the oldest first.
 func (d *disk) listedJobs() []openapi.Job {
 	d.t.Helper()
-	rsp := get(apicall.Checked(apiclient.VolumeOps(client(d.t)).ListJobsWithResponse(d.t.Context(), &openapi.ListJobsParams{Volume: d.name})))(d.t)
+	rsp := get(apicall.Checked(client(d.t).ListJobsWithResponse(d.t.Context(),
+		&openapi.ListJobsParams{Volume: d.name})))(d.t)
 	all := get(apicall.Decoded[openapi.JobList](rsp.Body))(d.t).Items
 	slices.Reverse(all)
 	for i := range all { // the list may be out of date
@@ -68,7 +69,8 @@ func (d *disk) listedJobs() []openapi.Job {
 }
 
 func giveBack(ctx context.Context, api *openapi.ClientWithResponses, jobID, claimID string) error {
-	return errorOf(apicall.Checked(apiclient.VolumeOps(api).ReportJobWithResponse(ctx, jobID, openapi.JobReport{ClaimID: claimID, State: openapi.JobWaiting})))
+	return errorOf(apicall.Checked(api.ReportJobWithResponse(ctx, jobID,
+		openapi.JobReport{ClaimID: claimID, State: openapi.JobWaiting})))
 }
 
 // deadHere names a command whose process ID is larger than Linux allows.
@@ -80,7 +82,7 @@ func (d *disk) claimedBy(owner string, r openapi.JobRequest) (jobID, claimID str
 	r.Volume, r.ByCaller = d.name, true
 	jobID, claimID = get(jobsOf(d.t).Start(d.t.Context(), r, ""))(d.t).JobID, uuid.NewString()
 	claim := openapi.ClaimJobRequest{ClaimID: claimID, JobID: jobID, Owner: owner, Kinds: []string{string(r.Kind)}, WaitSeconds: 5}
-	rsp := get(apicall.Checked(apiclient.VolumeOps(client(d.t)).ClaimJobWithResponse(d.t.Context(), claim)))(d.t)
+	rsp := get(apicall.Checked(client(d.t).ClaimJobWithResponse(d.t.Context(), claim)))(d.t)
 	if get(apicall.Decoded[openapi.JobClaim](rsp.Body))(d.t).Job == nil {
 		d.t.Fatalf("job %s was not claimed", jobID)
 	}

@@ -42,7 +42,7 @@ func (t *openTarget) site(ctx context.Context, volumeID string, primary bool) (*
 
 // addPolicies gives a site what its backups record of its policies, its group and its cluster.
 func (t *openTarget) addPolicies(ctx context.Context, s *backup.Site) error {
-	api := apiclient.ManageOps(t.m.cluster.API)
+	api := t.m.cluster.API
 	has, err := apicall.Answer[openapi.Protection](api.GetProtectionWithResponse(ctx, s.Description.VolumeID))
 	if err != nil {
 		return err
@@ -54,7 +54,7 @@ func (t *openTarget) addPolicies(ctx context.Context, s *backup.Site) error {
 
 // describePolicies has a site's backups record those of some policies that the cluster has.
 func (t *openTarget) describePolicies(ctx context.Context, s *backup.Site, names []string) error {
-	api := apiclient.ManageOps(t.m.cluster.API)
+	api := t.m.cluster.API
 	for _, name := range names {
 		p, err := apicall.Answer[openapi.Policy](api.GetPolicyWithResponse(ctx, name))
 		if p.Volumes, p.RetentionPaused = 0, false; err == nil {
@@ -68,7 +68,7 @@ func (t *openTarget) describePolicies(ctx context.Context, s *backup.Site, names
 
 // addFrontiers gives a standby the moments that it must not skip.
 func (t *openTarget) addFrontiers(ctx context.Context, s *backup.Site) error {
-	api := apiclient.ManageOps(t.m.cluster.API)
+	api := t.m.cluster.API
 	has, err := apicall.Answer[openapi.Protection](api.GetProtectionWithResponse(ctx, s.Description.VolumeID))
 	s.Record.Frontiers = has.Frontiers
 	return err
@@ -124,14 +124,14 @@ func (s *siteVolume) Confirm(ctx context.Context) error {
 }
 
 func (s *siteVolume) Report(ctx context.Context, r openapi.ReportProtectionRequest) error {
-	api := apiclient.ManageOps(s.m.cluster.API)
+	api := s.m.cluster.API
 	ctx = apiclient.Optional(apiclient.Repeatable(ctx), "source", "primary", "retention_error", "importing")
 	_, err := apicall.Checked(api.ReportProtectionWithResponse(ctx, s.id, r))
 	return err
 }
 
 func (s *siteVolume) Retention(ctx context.Context, name string) (*backup.Retention, error) {
-	api := apiclient.ManageOps(s.m.cluster.API)
+	api := s.m.cluster.API
 	has, err := apicall.Answer[openapi.Protection](api.GetProtectionWithResponse(ctx, s.id))
 	if err != nil || !slices.Contains(has.Policies, name) {
 		return nil, err

@@ -134,7 +134,7 @@ func TestGatewayFollowsTheOptionCompress(t *testing.T) {
 	if !bytes.Equal(got, data) {
 		t.Error("the data has changed")
 	}
-	space := get(apicall.Checked(apiclient.VolumeOps(c.api).GetSpaceWithResponse(t.Context())))(t).JSON200
+	space := get(apicall.Checked(c.api.GetSpaceWithResponse(t.Context())))(t).JSON200
 	if space.SavedBytes != d.record().Report.Compression.SavedBytes {
 		t.Errorf("the cluster has saved %d bytes", space.SavedBytes)
 	}
@@ -267,7 +267,7 @@ func TestCompactionOfTheClusterIsInNobodysWay(t *testing.T) {
 			return errorOf(apicall.Checked(c.api.SetLogOwnerWithResponse(ctx, d.record().Log.LogID, nil, to)))
 		},
 		"owner of the volume": func(ctx context.Context, d *disk) error {
-			api, to := apiclient.ManageOps(c.api), openapi.UpdateVolumeRequest{Owner: "bob"}
+			api, to := c.api, openapi.UpdateVolumeRequest{Owner: "bob"}
 			return errorOf(apicall.Checked(api.UpdateVolumeWithResponse(ctx, d.name, nil, to)))
 		},
 	} {
@@ -310,7 +310,7 @@ func TestDeletedTemplateCountsForTheSavedSpace(t *testing.T) {
 		t.Helper()
 		var s *openapi.Space
 		await.Until(t, "the agents have reported the copies", func() bool {
-			s = get(apicall.Checked(apiclient.VolumeOps(c.api).GetSpaceWithResponse(t.Context())))(t).JSON200
+			s = get(apicall.Checked(c.api.GetSpaceWithResponse(t.Context())))(t).JSON200
 			return s.StoredBytes >= int64(len(data))/2 && s.StoredBytes < int64(len(data))*6/10
 		})
 		if ratio := words.Ratio(s.StoredBytes, s.SavedBytes); ratio < 1.8 || ratio > 2 {

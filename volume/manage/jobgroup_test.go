@@ -104,7 +104,7 @@ func TestGroupJobKeepsTheOrderOfWrites(t *testing.T) {
 // claimAndReturn is an owner that does a job's first steps, and gives the job back.
 func claimAndReturn(t *testing.T, job string, steps func(*openapi.JobClaim)) {
 	t.Helper()
-	jobs, id := apiclient.VolumeOps(groupAPI(t)), uuid.NewString()
+	jobs, id := groupAPI(t), uuid.NewString()
 	r := openapi.ClaimJobRequest{ClaimID: id, JobID: job, Owner: "test", Kinds: []string{"snapshot", "rollback"}, WaitSeconds: 5}
 	claim := get(apicall.Checked(jobs.ClaimJobWithResponse(t.Context(), r)))(t).JSON200
 	if claim.Job == nil {

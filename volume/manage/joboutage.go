@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/volumes/jobkind"
 	"github.com/gravenio/graven/openapi"
@@ -63,7 +62,7 @@ func (j *job) afterTarget(ctx context.Context, err error, opened bool) error {
 
 // hasBetterAgent reports whether another agent has the job's target, and knows of no error.
 func (j *job) hasBetterAgent(ctx context.Context) bool {
-	list, _ := apicall.Answer[openapi.TargetList](apiclient.ManageOps(j.cluster.API).ListTargetsWithResponse(ctx))
+	list, _ := apicall.Answer[openapi.TargetList](j.cluster.API.ListTargetsWithResponse(ctx))
 	for _, t := range list.Items { // none after an error
 		isBetter := func(id string) bool {
 			fails := slices.ContainsFunc(t.Errors, func(e openapi.TargetError) bool { return e.DaemonID == id })

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
@@ -38,7 +37,7 @@ func (d *disk) reportedLoss(loss string) string {
 	d.t.Helper()
 	id, claim := d.claimedBy("test", openapi.JobRequest{Kind: openapi.JobRecover})
 	report := openapi.JobReport{ClaimID: claim, State: openapi.JobDone, Result: &openapi.JobResult{Losses: []string{loss}}}
-	get(apicall.Checked(apiclient.VolumeOps(client(d.t)).ReportJobWithResponse(d.t.Context(), id, report)))(d.t)
+	get(apicall.Checked(client(d.t).ReportJobWithResponse(d.t.Context(), id, report)))(d.t)
 	return id
 }
 

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/volumes/imported"
@@ -35,8 +34,8 @@ func (j *job) restore(ctx context.Context, t *openTarget) ([]*backup.Backup, err
 		change.Policies = &j.request.Policies
 	}
 	if err == nil && change != (openapi.SetProtectionRequest{}) {
-		_, err = apicall.Checked(apiclient.ManageOps(j.cluster.API).SetProtectionWithResponse(
-			ctx, j.volume.VolumeID, change))
+		_, err = apicall.Checked(j.cluster.API.SetProtectionWithResponse(
+			ctx, j.volume.VolumeID, nil, change))
 	}
 	return []*backup.Backup{b}, err
 }

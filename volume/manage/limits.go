@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/volumes/limits"
 	"github.com/gravenio/graven/internal/wait"
@@ -22,7 +21,7 @@ func setLimits(ctx context.Context, c *gateway.Cluster, v *openapi.Volume, chang
 		return err
 	}
 	body := openapi.SetVolumeLimitsRequest(v.Limits)
-	_, err = apicall.Checked(apiclient.ManageOps(c.API).SetVolumeLimitsWithResponse(ctx, v.VolumeID, body))
+	_, err = apicall.Checked(c.API.SetVolumeLimitsWithResponse(ctx, v.VolumeID, nil, body))
 	return apicall.OlderServer(err)
 }
 
@@ -43,7 +42,7 @@ func (d quotaDisk) reserve(ctx context.Context, size uint64) error {
 	}
 	body := openapi.ReserveGrowthRequest{SizeBytes: int64(size)}
 	for begun := time.Now(); ; {
-		_, err := apicall.Checked(apiclient.ManageOps(d.api).ReserveGrowthWithResponse(ctx, d.id, body))
+		_, err := apicall.Checked(d.api.ReserveGrowthWithResponse(ctx, d.id, body))
 		if openapi.IsProblem(err, openapi.ProblemNotFound) { // a server before 0.10.0 has no quotas
 			return nil
 		}

@@ -24,7 +24,7 @@ func (d *disk) quota(bytes int64) {
 	defer c.Close()
 	get(d.Set(ctx, d.name, manage.SetOptions{Groups: &manage.GroupsChange{Add: []string{d.name}}}))(d.t)
 	most := openapi.SetQuotaRequest{SizeBytes: bytes}
-	get(apicall.Checked(apiclient.ManageOps(c.API()).SetQuotaWithResponse(ctx, openapi.QuotaGroup, d.name, most)))(d.t)
+	get(apicall.Checked(c.API().SetQuotaWithResponse(ctx, openapi.QuotaGroup, d.name, most)))(d.t)
 }
 
 func TestImportsWithinAQuota(t *testing.T) {

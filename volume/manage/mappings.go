@@ -3,7 +3,6 @@ package manage
 import (
 	"context"
 
-	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/internal/gateway"
@@ -26,7 +25,7 @@ func (m *Manager) Map(ctx context.Context, name, host string, r openapi.MapReque
 	}
 	for {
 		mapping, err := apicall.Answer[openapi.Mapping](
-			apiclient.Ops12(c.API).MapVolumeWithResponse(gateway.Patient(ctx), v.VolumeID, host, r))
+			c.API.MapVolumeWithResponse(gateway.Patient(ctx), v.VolumeID, host, r))
 		if err == nil {
 			return &MapResult{resultOf(c, &v), mapping}, nil
 		}
@@ -47,7 +46,7 @@ func (m *Manager) Unmap(ctx context.Context, name, host string) (_ *Result, err 
 	}
 	for {
 		_, err := apicall.Checked(
-			apiclient.Ops12(c.API).UnmapVolumeWithResponse(gateway.Patient(ctx), v.VolumeID, host))
+			c.API.UnmapVolumeWithResponse(gateway.Patient(ctx), v.VolumeID, host))
 		if err == nil {
 			return new(resultOf(c, &v)), nil
 		}

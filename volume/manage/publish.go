@@ -8,7 +8,6 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/socket"
@@ -38,7 +37,8 @@ func (m *Manager) Publish(ctx context.Context, name string, o PublishOptions) (_
 	if err != nil {
 		return nil, err
 	}
-	if _, err := apicall.Checked(apiclient.VolumeOps(c.API).PublishVolumeWithResponse(gateway.Patient(ctx), v.VolumeID, openapi.PublishRequest{Shared: o.Shared})); err != nil {
+	if _, err := apicall.Checked(c.API.PublishVolumeWithResponse(gateway.Patient(ctx), v.VolumeID,
+		openapi.PublishRequest{Shared: o.Shared})); err != nil {
 		return nil, gateway.HintAtPublication(err, v.Name)
 	}
 	for begun, said := time.Now(), ""; ; {
@@ -78,7 +78,8 @@ func (m *Manager) Unpublish(ctx context.Context, name string, o UnpublishOptions
 		return nil, err
 	}
 	for {
-		_, err := apicall.Checked(apiclient.VolumeOps(c.API).UnpublishVolumeWithResponse(gateway.Patient(ctx), v.VolumeID, &openapi.UnpublishVolumeParams{Force: o.Force}))
+		_, err := apicall.Checked(c.API.UnpublishVolumeWithResponse(gateway.Patient(ctx), v.VolumeID,
+			&openapi.UnpublishVolumeParams{Force: o.Force}))
 		if err == nil {
 			return new(resultOf(c, &v)), nil
 		}

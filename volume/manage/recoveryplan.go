@@ -43,7 +43,7 @@ func (s apiSource) Identify(ctx context.Context, f *planner.Facts) error {
 }
 
 func (s apiSource) Policies(ctx context.Context) ([]openapi.Policy, error) {
-	list, err := apicall.Answer[openapi.PolicyList](apiclient.ManageOps(s.m.cluster.API).ListPoliciesWithResponse(ctx))
+	list, err := apicall.Answer[openapi.PolicyList](s.m.cluster.API.ListPoliciesWithResponse(ctx))
 	return list.Items, err
 }
 
@@ -52,7 +52,7 @@ func (s apiSource) Backups(ctx context.Context, target, series string) (openapi.
 	if s.m.targets != "" && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrPermission) {
 		return s.m.listWhole(ctx, target, backup.Query{Volume: series})
 	}
-	api := apiclient.ManageOps(s.m.cluster.API)
+	api := s.m.cluster.API
 	ctx = apiclient.WithTimeout(ctx, 10*time.Minute) // the agent reads a part of each manifest
 	params := &openapi.ListBackupsParams{Volume: series}
 	return apicall.Answer[openapi.BackupList](api.ListBackupsWithResponse(ctx, target, params))
@@ -61,7 +61,7 @@ func (s apiSource) Backups(ctx context.Context, target, series string) (openapi.
 func (s apiSource) UnfinishedJobs(ctx context.Context) ([]openapi.Job, error) {
 	body, err := apicall.FetchAll(func(from *string, limit *int32) (openapi.Response, error) {
 		p := &openapi.ListJobsParams{Unfinished: true, Continue: from, Limit: limit}
-		return apiclient.VolumeOps(s.m.cluster.API).ListJobsWithResponse(ctx, p)
+		return s.m.cluster.API.ListJobsWithResponse(ctx, p)
 	})
 	if err != nil {
 		return nil, err

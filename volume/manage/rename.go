@@ -29,7 +29,8 @@ func (m *Manager) Rename(ctx context.Context, name, to string) (_ *RenameResult,
 	if err != nil {
 		return nil, err
 	}
-	_, err = apicall.Checked(c.API.RenameVolumeWithResponse(ctx, v.VolumeID, openapi.RenameVolumeRequest{Name: to}))
+	_, err = apicall.Checked(c.API.RenameVolumeWithResponse(ctx, v.VolumeID, nil,
+		openapi.RenameVolumeRequest{Name: to}))
 	if openapi.IsProblem(err, openapi.ProblemNotFound) {
 		return nil, apicall.OlderServer(err)
 	}

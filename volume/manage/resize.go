@@ -78,7 +78,8 @@ func (c *target) mayShrink(ctx context.Context, to int64, o ResizeOptions) error
 
 func (c *target) resize(ctx context.Context, to int64, reconnect bool) error {
 	if c.volume.State == openapi.VolumeServed {
-		_, err := apicall.Checked(c.API.ResizeVolumeWithResponse(ctx, c.volume.VolumeID, openapi.ResizeVolumeRequest{SizeBytes: to, Reconnect: reconnect}, apicall.AsStep))
+		_, err := apicall.Checked(c.API.ResizeVolumeWithResponse(ctx, c.volume.VolumeID, nil,
+			openapi.ResizeVolumeRequest{SizeBytes: to, Reconnect: reconnect}, apicall.AsStep))
 		if !openapi.IsProblem(err, openapi.ProblemNotServed) {
 			return c.explain(apicall.OlderServer(err), "")
 		}

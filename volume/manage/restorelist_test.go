@@ -57,7 +57,7 @@ func TestRestoredListProvesNoAbsence(t *testing.T) {
 	} {
 		wantProblem(t, what, errorOf(apiclient.NewJobs(c.api).Start(ctx, r, "")), openapi.ProblemConflict)
 	}
-	err := errorOf(apicall.Checked(c.api.DeleteSnapshotWithResponse(ctx, deleted.name, "s")))
+	err := errorOf(apicall.Checked(c.api.DeleteSnapshotWithResponse(ctx, deleted.name, "s", nil)))
 	wantProblem(t, "a deletion without a job", err, openapi.ProblemConflict)
 	content := c.URL + "/v1/volumes/" + read.name + "/snapshots/s/content"
 	download := get(http.NewRequestWithContext(ctx, http.MethodGet, content, nil))(t)

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/openapi"
@@ -114,7 +113,7 @@ func setProtection(ctx context.Context, c *gateway.Cluster, v *openapi.Volume, r
 	if r == (openapi.SetProtectionRequest{}) {
 		return nil
 	}
-	p, err := apicall.Answer[openapi.Protection](apiclient.ManageOps(c.API).SetProtectionWithResponse(ctx, v.VolumeID,
+	p, err := apicall.Answer[openapi.Protection](c.API.SetProtectionWithResponse(ctx, v.VolumeID, nil,
 		r))
 	v.Protection = &p
 	return apicall.OlderServer(err)
@@ -153,7 +152,8 @@ func setBlockSize(ctx context.Context, c *gateway.Cluster, v *openapi.Volume, to
 	if v.BlockSizeBytes == to && gateway.RefuseDifferences(v, openapi.DifferenceBlockSize) == nil {
 		return nil
 	}
-	if _, err := apicall.Checked(c.API.ResizeVolumeWithResponse(ctx, v.VolumeID, openapi.ResizeVolumeRequest{BlockSizeBytes: to})); err != nil {
+	if _, err := apicall.Checked(c.API.ResizeVolumeWithResponse(ctx, v.VolumeID, nil,
+		openapi.ResizeVolumeRequest{BlockSizeBytes: to})); err != nil {
 		return apicall.VolumeHint(err)
 	}
 	v.BlockSizeBytes = to
@@ -161,7 +161,7 @@ func setBlockSize(ctx context.Context, c *gateway.Cluster, v *openapi.Volume, to
 }
 
 func setCopyPolicy(ctx context.Context, c *gateway.Cluster, v *openapi.Volume, r openapi.SetCopyPolicyRequest) error {
-	if _, err := apicall.Checked(apiclient.VolumeOps(c.API).SetCopyPolicyWithResponse(ctx, v.VolumeID, r)); err != nil {
+	if _, err := apicall.Checked(c.API.SetCopyPolicyWithResponse(ctx, v.VolumeID, nil, r)); err != nil {
 		return apicall.OlderServer(err)
 	}
 	noteCopyPolicy(c, v, r)

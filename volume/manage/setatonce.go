@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/volumes/limits"
 	"github.com/gravenio/graven/internal/wait"
@@ -106,5 +105,5 @@ func patchVolume(ctx context.Context, c *gateway.Cluster, id string, o SetOption
 			r.Groups = &o.Owner.Groups
 		}
 	}
-	return apicall.Answer[openapi.Volume](apiclient.ManageOps(c.API).UpdateVolumeWithResponse(ctx, id, &unchanged, r))
+	return apicall.Answer[openapi.Volume](c.API.UpdateVolumeWithResponse(ctx, id, &unchanged, r))
 }

@@ -142,7 +142,8 @@ func (c *target) deleteSnapshots(ctx context.Context, names []string, removed fu
 		return err
 	}
 	for ; len(left) > 0 && c.volume.State == openapi.VolumeServed; left = left[1:] {
-		_, err := apicall.Checked(c.API.DeleteSnapshotWithResponse(ctx, c.volume.VolumeID, left[0].SnapshotID, apicall.AsStep))
+		_, err := apicall.Checked(c.API.DeleteSnapshotWithResponse(ctx, c.volume.VolumeID, left[0].SnapshotID, nil,
+			apicall.AsStep))
 		if openapi.IsProblem(err, openapi.ProblemNotServed) {
 			break
 		}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 
-	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/apicall"
 	planner "github.com/gravenio/graven/internal/volumes/recovery"
 	"github.com/gravenio/graven/internal/volumes/schedule"
@@ -75,7 +74,7 @@ func (t *openTarget) inheritPolicies(ctx context.Context, s *backup.Site) {
 }
 
 func (t *openTarget) setProtection(ctx context.Context, s *backup.Site, change openapi.SetProtectionRequest) error {
-	api := apiclient.ManageOps(t.m.cluster.API)
-	_, err := apicall.Checked(api.SetProtectionWithResponse(ctx, s.Description.VolumeID, change))
+	api := t.m.cluster.API
+	_, err := apicall.Checked(api.SetProtectionWithResponse(ctx, s.Description.VolumeID, nil, change))
 	return err
 }

@@ -40,7 +40,7 @@ func (d *disk) lastJob() error {
 	d.t.Helper()
 	c := get(apiclient.New([]string{api}, apiclient.Options{}))(d.t)
 	defer c.Close()
-	rsp := get(apiclient.VolumeOps(c.API()).ListJobsWithResponse(d.t.Context(), &openapi.ListJobsParams{Volume: d.name}))(d.t)
+	rsp := get(c.API().ListJobsWithResponse(d.t.Context(), &openapi.ListJobsParams{Volume: d.name}))(d.t)
 	return errorOf(apiclient.NewJobs(c.API()).Wait(d.t.Context(), rsp.JSON200.Items[0].JobID, nil))
 }
 

@@ -34,14 +34,6 @@ type Quick interface {
 	Start(ctx context.Context, p []byte, off uint64) Ticket
 }
 
-// Fetcher is a Quick disk that can begin reads.
-//
-// Deprecated: the server calls only ReadNow.
-type Fetcher interface {
-	// Fetch is ReadNow. If the read is not done, begun says that its data are on their way, so that Read will not take long.
-	Fetch(ctx context.Context, p []byte, off uint64) (done, begun bool)
-}
-
 // Settler is a Disk on which a request may go on after its context has ended.
 type Settler interface {
 	// Settle returns when each earlier request has taken effect, or never will, if its context has ended. Reads may still run.

@@ -3,7 +3,6 @@ package serving
 import (
 	"context"
 
-	"github.com/gravenio/graven/volume/internal/direct"
 	"github.com/gravenio/graven/volume/internal/fastread"
 	"github.com/gravenio/graven/volume/nbd"
 	"github.com/gravenio/graven/volume/relay"
@@ -70,34 +69,11 @@ func (g *Gateway) ReadNow(ctx context.Context, p []byte, off uint64) bool {
 	return fastread.TryOne(ctx, g, p, off, fastread.Means{}) == fastread.Done
 }
 
-// Fetch is ReadNow. begun is always false.
-//
-// Deprecated: use [Gateway.ReadNow].
-func (g *Gateway) Fetch(ctx context.Context, p []byte, off uint64) (done, begun bool) {
-	return g.ReadNow(ctx, p, off), false
-}
-
-// FetchOrQueue is TryReads for one read, with a queue.
-//
-// Deprecated: use [Gateway.ReadNow].
-func (g *Gateway) FetchOrQueue(
-	ctx context.Context, p []byte, off uint64, batch *direct.Batch, then func(ok bool),
-) fastread.State {
-	return fastread.TryOne(ctx, g, p, off, fastread.Means{Queue: batch, Then: then})
-}
-
 // Batches reports whether this host has the volume, and all its stored blocks are on other hosts.
 func (g *Gateway) Batches() bool {
 	r := g.route.Load()
 	b, ok := r.own.(interface{ Batches() bool })
 	return ok && r.first && b.Batches()
-}
-
-// ReadBatch is TryReads with a round trip.
-//
-// Deprecated: use [Gateway.Read].
-func (g *Gateway) ReadBatch(ctx context.Context, reads []fastread.Read) {
-	g.TryReads(ctx, reads, fastread.Means{Trip: true})
 }
 
 // Lend implements fastread.Lender.

@@ -73,7 +73,8 @@ func (g *gateways) keep(ctx context.Context, route *openapi.ProxyRoute) {
 				report.Error, pause = fmt.Sprintf("%.*s", maxError, err.Error()), min(time.Duration(failures)*time.Second, steadyTime)
 			}
 		}
-		if _, err := apicall.Checked(apiclient.VolumeOps(g.API).ReportPublicationWithResponse(apiclient.Repeatable(ctx), a.VolumeID, report)); err != nil {
+		if _, err := apicall.Checked(g.API.ReportPublicationWithResponse(apiclient.Repeatable(ctx), a.VolumeID,
+			report)); err != nil {
 			log.Debug("the gateway's exit was not recorded", "err", err)
 		}
 		_ = wait.Sleep(ctx, pause)

@@ -9,7 +9,6 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/network/nvmewire"
@@ -70,7 +69,7 @@ func (m mappings) Dial(ctx context.Context, n nvmetarget.Name, address string) (
 // its gateway may be about to report it again. Such an etcd has an older list of clients, or lacks the volume.
 func (m mappings) HasEnded(ctx context.Context, mapping *nvmetarget.Mapping) bool {
 	now, err := apicall.Answer[openapi.VolumeClients](
-		apiclient.VolumeOps(m.api).GetVolumeClientsWithResponse(ctx, mapping.Volume.String()))
+		m.api.GetVolumeClientsWithResponse(ctx, mapping.Volume.String()))
 	hasIt := func(c openapi.VolumeClient) bool { return c.Mapping != nil && c.Mapping.SubsystemNqn == mapping.NQN() }
 	return err == nil && now.Number > mapping.Since && !slices.ContainsFunc(now.Items, hasIt)
 }

@@ -106,7 +106,7 @@ func (r *routes) identify(conn *tls.ConnectionState) (identity.Principal, error)
 
 func (o *Options) announce(ctx context.Context, a openapi.ProxyAnnouncement) (openapi.ProxyRoutes, error) {
 	ctx = apiclient.Optional(apiclient.WithTimeout(apiclient.Repeatable(ctx), pollTime), "expiring", "nvme")
-	return apicall.Answer[openapi.ProxyRoutes](apiclient.VolumeOps(o.API).AnnounceProxyWithResponse(ctx, o.DaemonID, a))
+	return apicall.Answer[openapi.ProxyRoutes](o.API.AnnounceProxyWithResponse(ctx, o.DaemonID, a))
 }
 
 // announceUntil gives the request up when the announcement is outdated. That is no error, and brings no new routes.
@@ -165,7 +165,8 @@ func (o *Options) complain(ctx context.Context, route *openapi.ProxyRoute, confi
 	if confirmed {
 		report.Error = "the proxy of agent " + o.DaemonID + " and its peers can't reach it"
 	}
-	if _, err := apicall.Checked(apiclient.VolumeOps(o.API).ReportPublicationWithResponse(apiclient.Repeatable(ctx), route.VolumeID, report)); err != nil {
+	if _, err := apicall.Checked(o.API.ReportPublicationWithResponse(apiclient.Repeatable(ctx), route.VolumeID,
+		report)); err != nil {
 		o.Logger.Debug("an unreachable gateway was not reported", "volume", route.Volume, "err", err)
 	}
 }

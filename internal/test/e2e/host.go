@@ -31,7 +31,8 @@ type VolumeHost struct {
 func NewVolumeHost(t *testing.T, lease time.Duration, size string, create ...string) *VolumeHost {
 	t.Helper()
 	h := &VolumeHost{Dev: VolumeCluster(t, lease), T: t, lease: lease, Name: "v1", Socket: filepath.Join(t.TempDir(), "v1")}
-	Must(t, append([]string{"volume", "create", "v1", "--size", size, "--log-capacity", "64MiB", "--api", h.API}, create...)...)
+	Must(t, append([]string{"volume", "create", "v1", "--size", size, "--capacity", "64MiB", "--api", h.API},
+		create...)...)
 	h.Serve()
 	return h
 }

@@ -11,7 +11,6 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/volumes/targetfile"
@@ -221,7 +220,7 @@ func (l *life) deleteBackup(b stored) {
 func (l *life) changePolicy() {
 	l.keeps = 1 + l.random.Int32N(3)
 	l.setPolicy(l.keeps)
-	api, other := apiclient.ManageOps(l.admin.api), l.newName()
+	api, other := l.admin.api, l.newName()
 	l.answered(api.SetPolicyWithResponse(l.Context(), other, openapi.SetPolicyRequest{EverySeconds: 60, KeepLast: 1}))
 	l.answered(api.DeletePolicyWithResponse(l.Context(), other))
 }

@@ -14,7 +14,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/volumes/schedule"
@@ -107,7 +106,7 @@ func (l *life) awaitTargets() { l.awaitTarget(l.s3) }
 func (l *life) awaitTarget(wanted *target) {
 	await.Until(l, "the agents have the targets", func() bool {
 		time.Sleep(pollPause)
-		list := get(apicall.Checked(apiclient.ManageOps(l.admin.api).ListTargetsWithResponse(l.Context())))(l).JSON200
+		list := get(apicall.Checked(l.admin.api.ListTargetsWithResponse(l.Context())))(l).JSON200
 		return slices.ContainsFunc(list.Items, func(t openapi.Target) bool {
 			return t.Name == wanted.name && len(t.Daemons) == 3
 		})
@@ -123,14 +122,14 @@ func (l *life) daily(keeps int32) openapi.SetPolicyRequest {
 }
 
 func (l *life) putPolicy(name string, settings openapi.SetPolicyRequest) {
-	l.answered(apiclient.ManageOps(l.admin.api).SetPolicyWithResponse(l.Context(), name, settings))
+	l.answered(l.admin.api.SetPolicyWithResponse(l.Context(), name, settings))
 }
 
 func (l *life) setPolicy(keeps int32) { l.putPolicy(l.policy, l.daily(keeps)) }
 
 func (l *life) protect(v *volume) {
 	change := openapi.SetProtectionRequest{Policies: &[]string{l.policy}, Together: &l.policy}
-	l.answered(apiclient.ManageOps(l.owner.api).SetProtectionWithResponse(l.Context(), v.id, change))
+	l.answered(l.owner.api.SetProtectionWithResponse(l.Context(), v.id, nil, change))
 }
 
 // unhindered repeats a call while a policy's job is in its way.
@@ -307,7 +306,7 @@ func (l *life) awaitBackup(v *volume, snapshot string) {
 func (l *life) settle() {
 	await.Until(l, "the end of all jobs", func() bool {
 		only := &openapi.ListJobsParams{Unfinished: true}
-		list := get(apicall.Checked(apiclient.VolumeOps(l.admin.api).ListJobsWithResponse(l.Context(), only)))(l)
+		list := get(apicall.Checked(l.admin.api.ListJobsWithResponse(l.Context(), only)))(l)
 		return !slices.ContainsFunc(list.JSON200.Items, func(j openapi.Job) bool {
 			return l.disks[j.Volumes[0].VolumeID] != nil
 		})

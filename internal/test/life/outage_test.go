@@ -84,7 +84,7 @@ func TestBackupsAvoidAnAgentThatCannotWrite(t *testing.T) {
 	l := alone(t)
 	var refusals atomic.Int32
 	l.s3.suffer(func(r *http.Request, _ string) s3Error {
-		api, only := apiclient.VolumeOps(l.admin.api), &openapi.ListJobsParams{Unfinished: true}
+		api, only := l.admin.api, &openapi.ListJobsParams{Unfinished: true}
 		list, _ := apicall.Answer[openapi.JobList](api.ListJobsWithResponse(r.Context(), only))
 		if r.Method != http.MethodPut || len(list.Items) == 0 || list.Items[0].Owner != "agent d1" {
 			return s3Error{}

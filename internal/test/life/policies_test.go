@@ -16,7 +16,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/freeze"
 	"github.com/gravenio/graven/internal/test/await"
@@ -57,7 +56,7 @@ func (l *life) givePolicy(v *volume, name string, settings openapi.SetPolicyRequ
 
 func (l *life) setPolicies(v *volume, names ...string) {
 	change := openapi.SetProtectionRequest{Policies: new(append([]string{}, names...))}
-	l.answered(apiclient.ManageOps(l.owner.api).SetProtectionWithResponse(l.Context(), v.id, change))
+	l.answered(l.owner.api.SetProtectionWithResponse(l.Context(), v.id, nil, change))
 }
 
 // verifyByPolicy damages a piece so that only a read finds it. The policy must find that, and heal it.
@@ -116,7 +115,7 @@ func TestPolicyVerifiesTheBackupsOfAFormerOwner(t *testing.T) {
 		time.Sleep(pollPause)
 		settings.KeepLast = 17 - settings.KeepLast // without a change, the scheduler looks only once a minute
 		l.putPolicy(policy, settings)
-		api, own := apiclient.VolumeOps(l.owner.api), &openapi.ListJobsParams{Volume: v.id}
+		api, own := l.owner.api, &openapi.ListJobsParams{Volume: v.id}
 		list := get(apicall.Answer[openapi.JobList](api.ListJobsWithResponse(l.Context(), own)))(l)
 		return slices.ContainsFunc(list.Items, func(job openapi.Job) bool {
 			verified = job

@@ -3,7 +3,6 @@ package life
 import (
 	"net/http"
 
-	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
@@ -16,7 +15,7 @@ func (l *life) rollBackByRoute() {
 	params := &openapi.RollbackVolumeParams{IdempotencyKey: new(l.newName())}
 	await.Until(l, "the rollback", func() (isDone bool) {
 		l.ok(nil, l.unhindered(func() error {
-			api := apiclient.Ops11(l.owner.api)
+			api := l.owner.api
 			rsp, err := apicall.Checked(api.RollbackVolumeWithResponse(l.Context(), v.id, params, body))
 			isDone = err == nil && rsp.StatusCode() == http.StatusNoContent
 			return err

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
@@ -139,11 +138,11 @@ func (l *life) restoreSite() {
 	s.loseHome()
 	all := s.main.backups()
 
-	first := s.graven("backup", "restore", "--of-group", l.policy)
+	first := s.graven("backup", "restore", "--of-together", l.policy)
 	s.want(len(first) == len(common), "the group has the volumes %+v", first)
 	s.wantDisks(common)
 	s.wantGroup(false)
-	p := get(apicall.Checked(apiclient.ManageOps(s.admin.api).GetPolicyWithResponse(s.Context(), l.policy)))(s).JSON200
+	p := get(apicall.Checked(s.admin.api.GetPolicyWithResponse(s.Context(), l.policy)))(s).JSON200
 	s.want(p.KeepLast == 3 && p.Backup == l.main.name, "the policy has come back as %+v", p)
 
 	// What the group's guest writes now must outlast the repetition.
@@ -167,7 +166,7 @@ func (l *life) followSite() {
 		return
 	}
 	s, common := l.newSite()
-	all, api := s.main.backups(), apiclient.ManageOps(s.admin.api)
+	all, api := s.main.backups(), s.admin.api
 	settings := openapi.SetPolicyRequest{EverySeconds: 86400, KeepLast: 3, Backup: l.main.name}
 	s.putPolicy(l.policy, settings)
 	items := s.graven("backup", "follow", l.policy, "--all")

@@ -63,7 +63,7 @@ func (l *life) withholdTarget(r openapi.JobRequest) targetfile.Folder {
 	l.ok(nil, own.Write(get(shared.Read(r.Target))(l)))
 	l.ok(nil, os.Remove(shared.Path(r.Target)))
 	await.Until(l, "no agent has the target", func() bool {
-		api := apiclient.ManageOps(l.admin.api)
+		api := l.admin.api
 		list := get(apicall.Answer[openapi.TargetList](api.ListTargetsWithResponse(l.Context())))(l)
 		return len(where(list.Items, func(t openapi.Target) bool { return t.Name == r.Target })) == 0
 	})

@@ -123,7 +123,7 @@ func (l *life) configure() {
 		l.ok(l.owner.Set(l.Context(), l.primary.id, o))
 	}
 	change := openapi.UpdateVolumeRequest{Locality: new(true)}
-	l.answered(apiclient.ManageOps(l.owner.api).UpdateVolumeWithResponse(l.Context(), l.primary.id, nil, change))
+	l.answered(l.owner.api.UpdateVolumeWithResponse(l.Context(), l.primary.id, nil, change))
 }
 
 func (l *life) pin() {

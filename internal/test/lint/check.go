@@ -44,7 +44,7 @@ func Check(root fs.FS, module string, table []Package) ([]Finding, error) {
 		c.rows[row.Path] = row
 	}
 	for _, f := range files {
-		if (path.Base(f.name) == "doc.go" || c.rows[f.dir()].Forwards) && f.ast.Doc != nil {
+		if path.Base(f.name) == "doc.go" && f.ast.Doc != nil {
 			c.docs[f.dir()] = true
 		}
 	}

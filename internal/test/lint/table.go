@@ -18,9 +18,6 @@ type Package struct {
 
 	// Harness marks code that exists for tests.
 	Harness bool
-
-	// Forwards marks a released import path that has only aliases for a package that has moved.
-	Forwards bool
 }
 
 // Table is the architecture as a list: each package may import only packages
@@ -201,20 +198,6 @@ func Table() []Package {
 			"internal/settings", "openapi", "pmemlog/format", "rdmaio/tcp", "rdmaio/verbs", "replog", "replog/control",
 			"volume/manage",
 		}},
-		// A released import path.
-		{Path: "history", Forwards: true, Imports: []string{"store/history"}},
-		// A released import path.
-		{Path: "hostlist", Forwards: true, Imports: []string{"volume/hostlist"}},
-		// A released import path.
-		{Path: "httplog", Forwards: true, Imports: []string{"internal/network/httplog"}},
-		// A released import path.
-		{Path: "placement", Forwards: true, Imports: []string{"store/placement"}},
-		// A released import path.
-		{Path: "planner", Forwards: true, Imports: []string{"store/planner"}},
-		// A released import path.
-		{Path: "settings", Forwards: true, Imports: []string{"internal/settings"}},
-		// A released import path.
-		{Path: "textfile", Forwards: true, Imports: []string{"internal/files/textfile"}},
 		// What `graven bench` measures.
 		{Path: "cmd/graven/internal/bench", Imports: []string{
 			"internal/network/localuser",
@@ -486,9 +469,9 @@ func Table() []Package {
 			"internal/volumes/datakeys", "internal/volumes/description", "internal/volumes/imported",
 			"internal/volumes/jobkind", "internal/volumes/masterkey", "internal/volumes/schedule",
 			"internal/volumes/spec", "internal/volumes/successor", "internal/volumes/volumeorder", "openapi",
-			"openapi/manageops", "openapi/volumeops", "server/internal/ops11", "store", "store/history",
+			"server/internal/api", "store", "store/history",
 			"store/placement", "volume/hostlist", "web",
-			"internal/volumes/recovery", "server/internal/ops12",
+			"internal/volumes/recovery",
 		}, Tests: []string{"grant"}},
 		// The control state in etcd, and the comparisons that guard each change.
 		{Path: "store", Imports: []string{
@@ -667,9 +650,8 @@ func Table() []Package {
 		// Requests to the API servers, and which requests may be repeated at another server.
 		{Path: "apiclient", Imports: []string{
 			"internal/release",
-			"openapi", "openapi/manageops", "openapi/volumeops",
+			"openapi",
 			"internal/volumes/jobkind",
-			"openapi/ops11", "openapi/ops12",
 		}},
 		// Certificates, tokens and roles of callers, and a certificate authority.
 		{Path: "identity", Imports: []string{
@@ -696,18 +678,8 @@ func Table() []Package {
 		{Path: "internal/freeze", Imports: []string{"internal/files/atomicfile"}},
 		// Replaces a file durably, and keeps its owner, group and mode.
 		{Path: "internal/files/atomicfile"},
-		// The server interfaces of the operations of release 0.12.0.
-		{Path: "server/internal/ops12", Imports: []string{"openapi"}},
-		// The client of the operations of release 0.12.0.
-		{Path: "openapi/ops12", Imports: []string{"openapi"}},
-		// The server interfaces of the operations of release 0.11.0.
-		{Path: "server/internal/ops11", Imports: []string{"openapi"}},
-		// The client of the operations of release 0.11.0.
-		{Path: "openapi/ops11", Imports: []string{"openapi"}},
-		// The client and the server interfaces of the operations after release 0.9.0.
-		{Path: "openapi/manageops", Imports: []string{"openapi"}},
-		// The client and the server interfaces for jobs, changed blocks and transfers.
-		{Path: "openapi/volumeops", Imports: []string{"openapi"}},
+		// The server's half of the generated code.
+		{Path: "server/internal/api", Imports: []string{"openapi"}},
 		// The API's contract, and the code that is generated from it.
 		{Path: "openapi"},
 		// The dashboard.

@@ -34,7 +34,7 @@ func StoreURL(text string) (string, error) {
 // Unfinished returns the unfinished jobs of a volume, the newest first.
 func Unfinished(ctx context.Context, api *openapi.ClientWithResponses, volume string) ([]openapi.Job, error) {
 	params := &openapi.ListJobsParams{Volume: volume, Unfinished: true}
-	list, err := apicall.Answer[openapi.JobList](apiclient.VolumeOps(api).ListJobsWithResponse(ctx, params))
+	list, err := apicall.Answer[openapi.JobList](api.ListJobsWithResponse(ctx, params))
 	if openapi.IsProblem(err, openapi.ProblemNotFound) || errors.Is(err, apiclient.ErrNoJobs) {
 		return nil, nil
 	}

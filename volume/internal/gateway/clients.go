@@ -15,7 +15,7 @@ func (c *Cluster) ChangeClient(ctx context.Context, volumeID string, action open
 	change := openapi.ClientChange{Action: action, Client: client}
 	for {
 		all, err := apicall.Answer[openapi.VolumeClients](
-			apiclient.VolumeOps(c.API).ChangeVolumeClientWithResponse(Patient(ctx), volumeID, change))
+			c.API.ChangeVolumeClientWithResponse(Patient(ctx), volumeID, change))
 		if err == nil {
 			return &all, nil
 		}

@@ -125,7 +125,7 @@ func explainFlatten(v *openapi.Volume, err error) error {
 func (g *Gateway) releaseOrigins(ctx context.Context, checkpoint string, say *feedback.Sink) error {
 	r := openapi.VolumeFlattenedRequest{WriterID: g.who.WriterID, Epoch: int64(g.who.Epoch), Nonce: g.who.Nonce, Checkpoint: checkpoint}
 	for {
-		rsp, err := apicall.Checked(apiclient.VolumeOps(g.API).VolumeFlattenedWithResponse(apiclient.Repeatable(ctx), g.Record.VolumeID, r))
+		rsp, err := apicall.Checked(g.API.VolumeFlattenedWithResponse(apiclient.Repeatable(ctx), g.Record.VolumeID, r))
 		if err != nil {
 			return apicall.OlderServer(err)
 		}

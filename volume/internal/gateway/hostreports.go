@@ -44,7 +44,7 @@ func (r *hostReporter) send(ctx context.Context, report openapi.PublicationRepor
 		ctx = apiclient.WithTimeout(ctx, ordersTime)
 	}
 	orders, err := apicall.Answer[openapi.PublicationOrders](
-		apiclient.VolumeOps(r.API).ReportPublicationWithResponse(ctx, r.VolumeID, report))
+		r.API.ReportPublicationWithResponse(ctx, r.VolumeID, report))
 	if report.Change == nil && openapi.IsProblem(err, openapi.ProblemOtherHost) || r.gateway == nil && openapi.IsProblem(err, openapi.ProblemNotFound) {
 		r.end(errReassigned) // an open volume that is not found may be newer than a restored etcd
 	}

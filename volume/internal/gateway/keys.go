@@ -61,7 +61,7 @@ func (c *Cluster) unwrap(ctx context.Context, v *openapi.Volume, k format.Wrappe
 	var down error
 	for {
 		got, err := apicall.Answer[openapi.DataKeys](
-			apiclient.ManageOps(c.API).UnwrapVolumeKeysWithResponse(apiclient.Repeatable(ctx), v.VolumeID, request))
+			c.API.UnwrapVolumeKeysWithResponse(apiclient.Repeatable(ctx), v.VolumeID, request))
 		switch {
 		case err == nil:
 			c.DataKeys.Keep(got.DataKeys)
@@ -118,7 +118,7 @@ func (g *Gateway) prepareKeys(ctx context.Context) error {
 func (g *Gateway) Rewrap(ctx context.Context, masterKey string) error {
 	g.wrapping.Lock()
 	defer g.wrapping.Unlock()
-	next, err := apicall.Answer[openapi.WrappedKeys](apiclient.ManageOps(g.API).RewrapVolumeKeysWithResponse(
+	next, err := apicall.Answer[openapi.WrappedKeys](g.API.RewrapVolumeKeysWithResponse(
 		apiclient.Repeatable(ctx), g.who.Volume, openapi.RewrapVolumeKeysRequest{
 			WriterID: g.who.WriterID, Epoch: int64(g.who.Epoch), Nonce: g.who.Nonce,
 			Keys: openapi.WrappedKeys(g.Volume.WrappedKeys()), MasterKey: masterKey,
@@ -169,7 +169,7 @@ func (g *Gateway) recordKeys(ctx context.Context, keys openapi.WrappedKeys, plai
 	if err := g.Reporter.Now(ctx); err != nil {
 		return err
 	}
-	_, err := apicall.Checked(apiclient.ManageOps(g.API).RecordVolumeKeysWithResponse(ctx, g.who.Volume,
+	_, err := apicall.Checked(g.API.RecordVolumeKeysWithResponse(ctx, g.who.Volume,
 		openapi.RecordVolumeKeysRequest{
 			WriterID: g.who.WriterID, Epoch: int64(g.who.Epoch), Nonce: g.who.Nonce, Keys: keys, Plaintext: plaintext,
 		}))

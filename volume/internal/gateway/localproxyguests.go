@@ -6,7 +6,6 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/published/nbdproxy"
 	"github.com/gravenio/graven/internal/published/roster"
@@ -79,7 +78,7 @@ func (s *Server) leaveBridgedBehind() error {
 func (b *LocalProxy) roster(ctx context.Context) (r roster.Roster, known bool) {
 	ctx, cancel := context.WithTimeout(ctx, proxyAskTime)
 	defer cancel()
-	rsp, err := apicall.Checked(apiclient.VolumeOps(b.c.API).GetVolumeClientsWithResponse(ctx, b.Record.VolumeID))
+	rsp, err := apicall.Checked(b.c.API.GetVolumeClientsWithResponse(ctx, b.Record.VolumeID))
 	if err != nil || rsp.JSON200 == nil || rsp.JSON200.Restored {
 		return r, false
 	}

@@ -131,7 +131,7 @@ func (c *Cluster) Reconcile(ctx context.Context, v *openapi.Volume, store object
 // SendFindings sends what was found in a volume's store, and returns the new record.
 func (c *Cluster) SendFindings(ctx context.Context, v *openapi.Volume, found openapi.ReconcileVolumeRequest) (openapi.Volume, error) {
 	now, err := apicall.Answer[openapi.Volume](
-		apiclient.VolumeOps(c.API).ReconcileVolumeWithResponse(apiclient.Repeatable(ctx), v.VolumeID, found))
+		c.API.ReconcileVolumeWithResponse(apiclient.Repeatable(ctx), v.VolumeID, found))
 	if openapi.IsProblem(err, openapi.ProblemNotFound) {
 		return *v, fault.Mark(apicall.OlderServer(err), ErrOlderServer)
 	}

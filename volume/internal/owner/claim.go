@@ -55,7 +55,7 @@ type Claim struct {
 func claim(ctx context.Context, api *openapi.ClientWithResponses, r *openapi.ClaimJobRequest) (*Claim, error) {
 	ctx = apiclient.WithTimeout(apiclient.Repeatable(ctx), time.Duration(r.WaitSeconds)*time.Second+answerTime)
 	ctx = apiclient.Optional(ctx, "host", "pid", "targets", "busy_targets", "target_errors")
-	got, err := apicall.Answer[openapi.JobClaim](apiclient.VolumeOps(api).ClaimJobWithResponse(ctx, *r))
+	got, err := apicall.Answer[openapi.JobClaim](api.ClaimJobWithResponse(ctx, *r))
 	if err != nil {
 		return nil, fmt.Errorf("claim a job: %w", err)
 	}
@@ -164,7 +164,7 @@ func (c *Claim) report(ctx context.Context, r openapi.JobReport) (*openapi.Job, 
 	r.ClaimID, r.Progress, r.Notices = c.id, c.progress, slices.Clone(c.notices)
 	c.mu.Unlock()
 	ctx = apiclient.WithTimeout(apiclient.Repeatable(ctx), answerTime)
-	job, err := apicall.Answer[openapi.Job](apiclient.VolumeOps(c.plain).ReportJobWithResponse(ctx, c.Job.JobID, r))
+	job, err := apicall.Answer[openapi.Job](c.plain.ReportJobWithResponse(ctx, c.Job.JobID, r))
 	if err != nil {
 		return nil, err
 	}

@@ -147,7 +147,7 @@ func (t *Taker) take(ctx context.Context, seconds int32) (connecting, error) {
 
 func (t *Taker) claim(ctx context.Context, r openapi.ClaimTransferRequest) (openapi.TransferClaim, error) {
 	ctx = apiclient.WithTimeout(apiclient.Repeatable(ctx), time.Duration(r.WaitSeconds)*time.Second+answerTime)
-	got, err := apicall.Answer[openapi.TransferClaim](apiclient.VolumeOps(t.API).ClaimTransferWithResponse(ctx, r))
+	got, err := apicall.Answer[openapi.TransferClaim](t.API.ClaimTransferWithResponse(ctx, r))
 	if err != nil {
 		return openapi.TransferClaim{}, fmt.Errorf("claim a transfer: %w", err)
 	}

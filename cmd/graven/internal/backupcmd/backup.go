@@ -103,7 +103,7 @@ func (c *call) listByAgent(ctx context.Context, n manage.SnapshotName) ([]openap
 		return nil, err
 	}
 	ctx = apiclient.WithTimeout(ctx, 10*time.Minute) // the agent reads a part of each manifest
-	list, err := apicall.Answer[openapi.BackupList](apiclient.ManageOps(api).ListBackupsWithResponse(
+	list, err := apicall.Answer[openapi.BackupList](api.ListBackupsWithResponse(
 		ctx, c.target, &openapi.ListBackupsParams{Volume: n.Volume}))
 	return slices.DeleteFunc(list.Items, func(b openapi.Backup) bool {
 		return !slices.Contains([]string{"", b.Snapshot, b.BackupID}, n.Snapshot)

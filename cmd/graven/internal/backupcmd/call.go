@@ -118,7 +118,7 @@ func announced(ctx context.Context, a *ui.App) (map[string][]string, error) {
 	if err != nil {
 		return agents, err
 	}
-	list, err := apicall.Answer[openapi.TargetList](apiclient.ManageOps(api).ListTargetsWithResponse(ctx))
+	list, err := apicall.Answer[openapi.TargetList](api.ListTargetsWithResponse(ctx))
 	for _, t := range list.Items {
 		agents[t.Name] = t.Daemons
 	}
@@ -218,7 +218,7 @@ func cancelFollows(ctx context.Context, api *openapi.ClientWithResponses, first 
 	all := []openapi.Job{*first}
 	for _, name := range volumes {
 		p := &openapi.ListJobsParams{Volume: name, Unfinished: true}
-		list, _ := apicall.Answer[openapi.JobList](apiclient.VolumeOps(api).ListJobsWithResponse(ctx, p))
+		list, _ := apicall.Answer[openapi.JobList](api.ListJobsWithResponse(ctx, p))
 		all = append(all, list.Items...) // after an error, the next conflict names the job
 	}
 	for i := range all {

@@ -5,7 +5,6 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/volumes/schedule"
 )
@@ -17,11 +16,10 @@ const choiceNames = "--all, --of-together or --of-owner"
 func choiceFlags(f *pflag.FlagSet) func() (schedule.Choice, error) {
 	all := f.Bool("all", false, "choose all volumes")
 	group := f.String("of-together", "", "choose the volumes that have --together `GROUP`")
-	ui.FormerFlag(f, "of-together", "of-group")
 	owner := f.String("of-owner", "", "choose the volumes of a client, or of a group of clients, with this `NAME`")
 	return func() (schedule.Choice, error) {
 		group, owner := strings.TrimSpace(*group), strings.TrimSpace(*owner)
-		hasGroup := f.Changed("of-together") || f.Changed("of-group")
+		hasGroup := f.Changed("of-together")
 		switch {
 		case hasGroup && f.Changed("of-owner"):
 			return "", fault.Invalidf("--of-together and --of-owner exclude each other")

@@ -6,7 +6,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
@@ -56,7 +55,7 @@ func policyToChange(ctx context.Context, client *openapi.ClientWithResponses, na
 	p, err := apicall.Answer[struct {
 		schedule.Policy
 		IsPaused bool `json:"retention_paused"`
-	}](apiclient.ManageOps(client).GetPolicyWithResponse(ctx, name))
+	}](client.GetPolicyWithResponse(ctx, name))
 	switch {
 	case openapi.IsProblem(err, openapi.ProblemNotFound):
 		err = fault.WithHint(err, "create it as at the other site, with `graven policy set`")
@@ -72,7 +71,7 @@ func (c *call) follow(ctx context.Context, policy string, choice schedule.Choice
 	if err != nil {
 		return err
 	}
-	api := apiclient.ManageOps(client)
+	api := client
 	p, err := policyToChange(ctx, client, policy)
 	if err != nil {
 		return err

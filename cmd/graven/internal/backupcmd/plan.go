@@ -43,7 +43,6 @@ func (f *planFlags) addConsent() {
 // into adds the flags to a request.
 func (f *planFlags) into(r *recovery.Request) (err error) {
 	r.Apart = f.apart
-	r.SeveralOwners = f.Changed("of-group") // as scripts for 0.11.0 expect
 	for _, name := range f.except {
 		r.Except = append(r.Except, strings.Fields(name)...)
 	}

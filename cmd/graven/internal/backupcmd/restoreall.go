@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
@@ -93,7 +92,7 @@ func (r *restoreOfMany) checkPolicies(ctx context.Context) error {
 		if r.request.Standby && slices.ContainsFunc(r.planned.policies, isIt) {
 			continue
 		}
-		_, err := apicall.Checked(apiclient.ManageOps(r.api).GetPolicyWithResponse(ctx, name))
+		_, err := apicall.Checked(r.api.GetPolicyWithResponse(ctx, name))
 		if openapi.IsProblem(err, openapi.ProblemNotFound) { // the jobs report any other error
 			return fault.WithHint(err, "`graven policy set %s` creates it; without --policy, the volumes get their "+
 				"former policies", name)
@@ -108,7 +107,7 @@ func (r *restoreOfMany) addPolicies(ctx context.Context) error {
 	if (len(r.request.Policies) > 0 && !r.request.Standby) || slices.Contains(r.request.Without, "policy") {
 		return nil
 	}
-	api := apiclient.ManageOps(r.api)
+	api := r.api
 	for _, p := range r.planned.policies {
 		switch _, err := apicall.Checked(api.SetPolicyWithResponse(ctx, p.Name, apicall.SettingsOf(p))); {
 		case openapi.IsProblem(err, openapi.ProblemForbidden):

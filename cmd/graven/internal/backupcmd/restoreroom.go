@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
@@ -25,7 +24,7 @@ func (r *restoreOfMany) checkRoom(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	space, err := apicall.Answer[openapi.Space](apiclient.VolumeOps(r.api).GetSpaceWithResponse(ctx))
+	space, err := apicall.Answer[openapi.Space](r.api.GetSpaceWithResponse(ctx))
 	if err != nil {
 		return err
 	}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/volumes/recovery"
 	"github.com/gravenio/graven/openapi"
@@ -78,7 +77,7 @@ func (d failedDisk) loneRestore(guest []failedDisk) *openapi.Job {
 func (r *restoreOfMany) replacementsOf(ctx context.Context, volumeID string) (standing []openapi.Job, _ error) {
 	body, err := apicall.FetchAll(func(from *string, limit *int32) (openapi.Response, error) {
 		p := &openapi.ListJobsParams{Volume: volumeID, Continue: from, Limit: limit}
-		return apiclient.VolumeOps(r.api).ListJobsWithResponse(ctx, p)
+		return r.api.ListJobsWithResponse(ctx, p)
 	})
 	if err != nil {
 		return nil, err

@@ -27,7 +27,7 @@ func TestBenchWrongUsage(t *testing.T) {
 		{"fabric now", `unexpected argument "now"`},
 		{"serve --ring 1KiB", "at most --ring"},
 		{"volume --size 4097", "--size is 4097: must be a multiple of 1MiB"},
-		{"volume --log-capacity 1MiB", "--capacity is 1MiB: must be 64MiB to 64GiB"},
+		{"volume --capacity 1MiB", "--capacity is 1MiB: must be 64MiB to 64GiB"},
 		{"volume --laps 0", "--laps is 0: must be 1 to 1000"},
 		{"volume --rounds 0", "--rounds is 0"},
 		{"api --daemons 2", "--daemons is 2: must be 3 to"},

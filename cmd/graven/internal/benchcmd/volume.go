@@ -48,7 +48,6 @@ The programs fio, nbdkit and qemu-img must be installed.`,
 	f := cmd.Flags()
 	f.Var((*ui.Size)(&o.Size), "size", "size of the disk, a multiple of 1MiB; --dir needs room for ten times as much, or twenty with cluster://")
 	f.Var((*ui.Size)(&o.Ring), "capacity", "size of the ring of the volume's log, 64MiB or more")
-	ui.FormerFlag(f, "capacity", "log-capacity")
 	f.StringVar(&o.Store, "store", bench.StoreFolder, "`STORE` of the volume: folder for one local folder, or cluster:// for two copies on the agents' disks, as volumes have by default")
 	f.IntVar(&o.Laps, "laps", 4, "how often sustained writes fill the log")
 	f.IntVar(&o.Replicas, "replicas", 3, "number of replicas, each in its own process, 1 to 7")

@@ -33,7 +33,8 @@ func benchVolumeIn(t *testing.T, store string, flags ...string) {
 	}
 	dir := t.TempDir()
 	out := mustBench(t, append([]string{
-		"volume", "--media", "volatile", "--duration", "50ms", "--rounds", "1", "--size", "8MiB", "--log-capacity", "64MiB", "--laps", "1",
+		"volume", "--media", "volatile", "--duration", "50ms", "--rounds", "1", "--size", "8MiB",
+		"--capacity", "64MiB", "--laps", "1",
 		"--dir", dir, "-o", "json",
 	}, flags...)...)
 	r := &bench.VolumeResult{}

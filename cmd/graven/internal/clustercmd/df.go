@@ -8,7 +8,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
@@ -54,7 +53,7 @@ be rebuilt or balanced.`,
 }
 
 func fetchDiskUsage(ctx context.Context, api *openapi.ClientWithResponses) (*diskUsage, error) {
-	space, err := apicall.Answer[openapi.Space](apiclient.VolumeOps(api).GetSpaceWithResponse(ctx))
+	space, err := apicall.Answer[openapi.Space](api.GetSpaceWithResponse(ctx))
 	if openapi.IsProblem(err, openapi.ProblemNotFound) {
 		return nil, fault.WithHint(err, "upgrade the API servers to 0.9.0 or later, or use `graven daemon ls`")
 	}

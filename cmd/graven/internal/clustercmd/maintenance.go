@@ -7,7 +7,6 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
@@ -79,7 +78,7 @@ The maintenance ends by itself. Repeat the command to set a new end.`,
 // Maintain puts a daemon into maintenance for a time, and waits until the gateways of published volumes have
 // left it. It notes the gateways that no other agent can run. The time 0 ends the maintenance. It returns the changed daemon in JSON.
 func Maintain(ctx context.Context, a *ui.App, api *openapi.ClientWithResponses, daemonID string, d time.Duration) ([]byte, error) {
-	ops := apiclient.ManageOps(api)
+	ops := api
 	if d == 0 {
 		rsp, err := apicall.Checked(ops.EndMaintenanceWithResponse(ctx, daemonID))
 		if err != nil {

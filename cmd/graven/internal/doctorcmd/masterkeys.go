@@ -9,7 +9,6 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/hosts/machine"
@@ -20,7 +19,7 @@ import (
 
 // masterKeys checks that an API server can use the keys that volumes need. An older server has none.
 func (d *doctor) masterKeys(ctx context.Context, url string, api *openapi.ClientWithResponses) {
-	list, _ := apicall.Answer[openapi.MasterKeyList](apiclient.ManageOps(api).ListMasterKeysWithResponse(ctx))
+	list, _ := apicall.Answer[openapi.MasterKeyList](api.ListMasterKeysWithResponse(ctx))
 	for _, k := range list.Items {
 		if check := "master key " + k.Name + " at " + url; k.Error != "" {
 			d.add(checkFailed, check, ui.Printable(k.Error), "see docs/operate/troubleshooting.md#master-key")

@@ -10,7 +10,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
@@ -103,7 +102,8 @@ func checkServes(d *openapi.Daemon, dir string) error {
 }
 
 func (c *diskChange) setDraining(ctx context.Context, disk *openapi.DaemonStore, on bool) error {
-	_, err := apicall.Checked(apiclient.VolumeOps(c.client).DrainDiskWithResponse(ctx, c.daemon.DaemonID, max(1, disk.Number), openapi.DrainDiskRequest{Draining: on}))
+	_, err := apicall.Checked(c.client.DrainDiskWithResponse(ctx, c.daemon.DaemonID, max(1, disk.Number),
+		openapi.DrainDiskRequest{Draining: on}))
 	return err
 }
 

@@ -9,7 +9,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
@@ -86,7 +85,7 @@ func (c *diskChange) remove(ctx context.Context, dir string) error {
 	if disk.UnlistedCount > 0 {
 		ui.Note(c.Err, "note: the disk keeps copies that no volume lists; see `graven store ls %s` before you erase it", words.Shell(dir))
 	}
-	_, err := apicall.Checked(apiclient.VolumeOps(c.client).ForgetDiskWithResponse(ctx, c.daemon.DaemonID, max(1, disk.Number)))
+	_, err := apicall.Checked(c.client.ForgetDiskWithResponse(ctx, c.daemon.DaemonID, max(1, disk.Number)))
 	if openapi.IsProblem(err, openapi.ProblemNotFound) { // an answer was lost
 		return nil
 	}

@@ -18,7 +18,6 @@ import (
 	"github.com/spf13/pflag"
 	"golang.org/x/term"
 
-	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
@@ -115,7 +114,7 @@ func (a app) lacksOf(ctx context.Context, h *manager.Host, k *manager.Kit) []str
 	var targets openapi.TargetList
 	api, err := a.api(h)
 	if err == nil {
-		targets, err = apicall.Answer[openapi.TargetList](apiclient.ManageOps(api).ListTargetsWithResponse(ctx))
+		targets, err = apicall.Answer[openapi.TargetList](api.ListTargetsWithResponse(ctx))
 	}
 	if err != nil {
 		ui.Note(a.Err, "warning: the kit was not compared with the agents' targets: %v", err)

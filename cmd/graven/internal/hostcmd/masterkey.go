@@ -9,7 +9,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
@@ -124,7 +123,7 @@ func (a app) listKeys(ctx context.Context) (openapi.MasterKeyList, error) {
 	if err != nil {
 		return openapi.MasterKeyList{}, err
 	}
-	list, err := apicall.Answer[openapi.MasterKeyList](apiclient.ManageOps(api).ListMasterKeysWithResponse(ctx))
+	list, err := apicall.Answer[openapi.MasterKeyList](api.ListMasterKeysWithResponse(ctx))
 	if openapi.IsProblem(err, openapi.ProblemNotFound) {
 		err = fault.WithHint(err, "master keys need API servers of 0.10.0 or later")
 	}

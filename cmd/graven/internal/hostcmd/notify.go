@@ -10,7 +10,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
@@ -38,7 +37,7 @@ func (a app) listDestinations(ctx context.Context) (openapi.DestinationList, err
 	if err != nil {
 		return openapi.DestinationList{}, err
 	}
-	list, err := apicall.Answer[openapi.DestinationList](apiclient.Ops11(api).ListDestinationsWithResponse(ctx))
+	list, err := apicall.Answer[openapi.DestinationList](api.ListDestinationsWithResponse(ctx))
 	return list, needsNotifications(err)
 }
 
@@ -105,7 +104,7 @@ network. To test each server, name one at a time with --api.`,
 				return err
 			}
 			result, err := apicall.Answer[openapi.DestinationTest](
-				apiclient.Ops11(api).TestDestinationWithResponse(cmd.Context(), name))
+				api.TestDestinationWithResponse(cmd.Context(), name))
 			if openapi.IsProblem(err, openapi.ProblemNotFound) {
 				return fault.WithHint(err, "`graven notify ls` lists the destinations; each server needs their files")
 			} else if err != nil {
@@ -155,7 +154,7 @@ no silence.`,
 		var begun []openapi.Silence
 		for _, kind := range *kinds {
 			s, err := apicall.Answer[openapi.Silence](
-				apiclient.Ops11(api).BeginSilenceWithResponse(cmd.Context(), kind, request))
+				api.BeginSilenceWithResponse(cmd.Context(), kind, request))
 			if err != nil {
 				for _, s := range begun {
 					ui.Note(a.Err, "warning: %s", a.silenceText(s))
@@ -237,7 +236,7 @@ func (a app) newUnsilence() *cobra.Command {
 				ui.Note(a.Err, "note: %s", a.silenceText(s))
 				continue
 			}
-			_, err := apicall.Checked(apiclient.Ops11(api).EndSilenceWithResponse(cmd.Context(), s.Kind))
+			_, err := apicall.Checked(api.EndSilenceWithResponse(cmd.Context(), s.Kind))
 			if err != nil {
 				return err
 			}

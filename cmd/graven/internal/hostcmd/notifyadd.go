@@ -11,7 +11,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
@@ -257,6 +256,6 @@ func (a app) forgetDestination(ctx context.Context, place destinationPlace, name
 	if err != nil {
 		return err
 	}
-	_, err = apicall.Checked(apiclient.Ops11(api).ForgetDestinationWithResponse(ctx, name))
+	_, err = apicall.Checked(api.ForgetDestinationWithResponse(ctx, name))
 	return err
 }

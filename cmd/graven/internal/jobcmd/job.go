@@ -69,7 +69,7 @@ func newShow(a *ui.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			rsp, err := apicall.Checked(apiclient.VolumeOps(api).GetJobWithResponse(cmd.Context(), id, nil))
+			rsp, err := apicall.Checked(api.GetJobWithResponse(cmd.Context(), id, nil))
 			if err != nil {
 				return explain(err)
 			}
@@ -158,7 +158,7 @@ wholly, partly or not at all.`,
 func list(ctx context.Context, api *openapi.ClientWithResponses, p openapi.ListJobsParams) (jobs []openapi.Job, body []byte, err error) {
 	body, err = apicall.FetchAll(func(from *string, limit *int32) (openapi.Response, error) {
 		p.Continue, p.Limit = from, limit
-		return apiclient.VolumeOps(api).ListJobsWithResponse(ctx, &p)
+		return api.ListJobsWithResponse(ctx, &p)
 	})
 	if err != nil {
 		return nil, nil, explain(err)

@@ -25,7 +25,6 @@ func NewPlace(a *ui.App) *cobra.Command {
 	f := cmd.Flags()
 	f.Int32Var(&replicas, "replicas", replicas, "number of replicas, 1 to 7")
 	f.Var(&bytes, "capacity", "capacity of the log")
-	ui.FormerFlag(f, "capacity", "size")
 	r.Register(f)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if err := r.Check(); err != nil {

@@ -12,7 +12,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
@@ -73,7 +72,8 @@ func onDisk(a *ui.App, cmd *cobra.Command, change func(context.Context, *namedDi
 }
 
 func (d *namedDisk) drain(ctx context.Context, on bool) error {
-	_, err := apicall.Checked(apiclient.VolumeOps(d.api).DrainDiskWithResponse(ctx, d.DaemonID, d.Number, openapi.DrainDiskRequest{Draining: on}))
+	_, err := apicall.Checked(d.api.DrainDiskWithResponse(ctx, d.DaemonID, d.Number,
+		openapi.DrainDiskRequest{Draining: on}))
 	return err
 }
 
@@ -133,7 +133,7 @@ have a copy on it, and its agent must run without it. No file is deleted.`,
 		Example: "  graven store forget d1:2",
 	}
 	return onDisk(a, cmd, func(ctx context.Context, d *namedDisk) (string, error) {
-		_, err := apicall.Checked(apiclient.VolumeOps(d.api).ForgetDiskWithResponse(ctx, d.DaemonID, d.Number))
+		_, err := apicall.Checked(d.api.ForgetDiskWithResponse(ctx, d.DaemonID, d.Number))
 		return "forgotten", err
 	})
 }

@@ -1,7 +1,6 @@
 package ui
 
 import (
-	"cmp"
 	"errors"
 	"io"
 	"regexp"
@@ -166,23 +165,15 @@ func WarnOfRepeats(w io.Writer, flags *pflag.FlagSet, args []string) {
 	again := pflag.NewFlagSet("", pflag.ContinueOnError)
 	again.SetOutput(io.Discard)
 	again.AddFlagSet(flags)
-	newNames := map[string]string{} // by former name
-	flags.VisitAll(func(f *pflag.Flag) {
-		for _, former := range f.Annotations[formerKey] {
-			newNames[former] = f.Name
-		}
-	})
-
 	given := map[string]string{}
 	_ = again.ParseAll(args, func(f *pflag.Flag, value string) error { // the command has reported any error
-		name := cmp.Or(newNames[f.Name], f.Name)
 		if on, err := settings.ParseBool(value); err == nil && f.Value.Type() == "bool" {
 			value = strconv.FormatBool(on)
 		}
-		if before, twice := given[name]; twice && !isList(f.Value) && before != value {
-			Note(w, "warning: --%s takes one value, so only the last one counts", name)
+		if before, twice := given[f.Name]; twice && !isList(f.Value) && before != value {
+			Note(w, "warning: --%s takes one value, so only the last one counts", f.Name)
 		}
-		given[name] = value
+		given[f.Name] = value
 		return nil
 	})
 }

@@ -29,17 +29,6 @@ func AsSettings(fs *pflag.FlagSet, except ...string) {
 	})
 }
 
-// formerKey marks a flag with its former name.
-const formerKey = "graven_former"
-
-// FormerFlag keeps a flag's former name working, hidden from help.
-func FormerFlag(fs *pflag.FlagSet, name, former string) {
-	old := *fs.Lookup(name)
-	old.Name, old.Shorthand, old.Hidden = former, "", true
-	fs.AddFlag(&old)
-	_ = fs.SetAnnotation(name, formerKey, []string{former}) // the flag exists
-}
-
 // IsSetting reports whether a variable or the config file can set the flag.
 func IsSetting(f *pflag.Flag) bool {
 	_, ok := f.Annotations[SettingKey]

@@ -27,7 +27,7 @@ func OptionFlags(f *pflag.FlagSet, options []spec.Option) func() spec.Texts {
 		texts := spec.Texts{}
 		for _, o := range options {
 			flag := f.Lookup(o.Name)
-			if !isGiven(f, flag) {
+			if !flag.Changed {
 				continue
 			}
 			texts[o.Name] = flag.Value.String()
@@ -37,12 +37,6 @@ func OptionFlags(f *pflag.FlagSet, options []spec.Option) func() spec.Texts {
 		}
 		return texts
 	}
-}
-
-// isGiven reports whether a flag is set, by its name or by a former one.
-func isGiven(f *pflag.FlagSet, flag *pflag.Flag) bool {
-	formerNames := flag.Annotations[formerKey]
-	return flag.Changed || (len(formerNames) > 0 && f.Changed(formerNames[0]))
 }
 
 // OptionError turns an error of package spec into a usage error that names the flag.

@@ -9,7 +9,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
@@ -142,7 +141,7 @@ func findClients(ctx context.Context, api *openapi.ClientWithResponses, name str
 	if err != nil {
 		return nil, err
 	}
-	all, err := apicall.Answer[openapi.VolumeClients](apiclient.VolumeOps(api).GetVolumeClientsWithResponse(ctx,
+	all, err := apicall.Answer[openapi.VolumeClients](api.GetVolumeClientsWithResponse(ctx,
 		v.VolumeID))
 	if err != nil {
 		return nil, apicall.OlderServer(err)

@@ -52,7 +52,7 @@ same task, and ` + "`graven operator cancel`" + ` stops it.`,
 		}
 		request := openapi.MoveCopyRequest{From: strings.TrimSpace(args[1]), To: strings.TrimSpace(to)}
 		task, err := apicall.Answer[openapi.OperatorStatus](
-			apiclient.VolumeOps(api).MoveCopyWithResponse(apiclient.Repeatable(cmd.Context()), args[0], request))
+			api.MoveCopyWithResponse(apiclient.Repeatable(cmd.Context()), args[0], request))
 		if err != nil {
 			return apicall.OlderServer(err)
 		}

@@ -84,7 +84,6 @@ volume is deleted; if the command is killed, repeat it.`,
 		"from a majority (the default) to all")
 	f.Var(new(ui.Size(limits.DefaultLogCapacity)), "capacity",
 		"size of the log's ring, 64MiB or more; the gateway needs as much memory")
-	ui.FormerFlag(f, "capacity", "log-capacity")
 	r.Register(f)
 	ui.EncryptFlags(f)
 	transport.Register(f, verbs.Auto)

@@ -60,7 +60,7 @@ func newEntrances(t *testing.T) *entrances {
 	e.ok(e.m.InitTarget(t.Context(), "offsite", t.TempDir()))
 	e.run("policy set nightly --every daily --keep-last 1")
 	await.Until(t, "the agents have the target", func() bool {
-		list, _ := apicall.Answer[openapi.TargetList](apiclient.ManageOps(e.api).ListTargetsWithResponse(t.Context()))
+		list, _ := apicall.Answer[openapi.TargetList](e.api.ListTargetsWithResponse(t.Context()))
 		return len(list.Items) == 1
 	})
 	return e
@@ -154,7 +154,7 @@ func TestEveryOptionSurvivesABackup(t *testing.T) {
 	e.run("volume create v --size 1MiB" + e.flags)
 	e.run("backup create v --target offsite")
 	list, err := apicall.Answer[openapi.BackupList](
-		apiclient.Ops11(e.api).ListVolumeBackupsWithResponse(t.Context(), "v", nil))
+		e.api.ListVolumeBackupsWithResponse(t.Context(), "v", nil))
 	if err != nil || len(list.Items) != 1 || list.Items[0].Target != "offsite" {
 		t.Errorf("the volume's backups are %+v, %v; want one in offsite", list.Items, err)
 	}

@@ -13,7 +13,6 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/freeze"
 	"github.com/gravenio/graven/internal/test/await"
@@ -69,7 +68,7 @@ func (s *freezingSite) calls(call string) int {
 }
 
 func (s *freezingSite) hasNoJob() bool {
-	list, err := apicall.Answer[openapi.JobList](apiclient.VolumeOps(s.api).ListJobsWithResponse(s.t.Context(),
+	list, err := apicall.Answer[openapi.JobList](s.api.ListJobsWithResponse(s.t.Context(),
 		&openapi.ListJobsParams{Unfinished: true}))
 	return err == nil && len(list.Items) == 0
 }

@@ -224,7 +224,7 @@ func TestLargeStepBackNeedsConsent(t *testing.T) {
 
 func (s *site) isIdle(name string) bool {
 	p := &openapi.ListJobsParams{Volume: name, Unfinished: true}
-	list, err := apicall.Answer[openapi.JobList](apiclient.VolumeOps(s.api).ListJobsWithResponse(s.t.Context(), p))
+	list, err := apicall.Answer[openapi.JobList](s.api.ListJobsWithResponse(s.t.Context(), p))
 	return err == nil && len(list.Items) == 0
 }
 
@@ -240,7 +240,7 @@ func TestRestoreToATimeNamesTheVolumesThatItLeavesOut(t *testing.T) {
 	s.create("data", "y", "--together vm")
 	s.run("backup create data")
 
-	s.restores("backup restore --of-group vm"+at, "[{data failed} {system failed}]")
+	s.restores("backup restore --of-together vm"+at, "[{data failed} {system failed}]")
 	s.restores("backup restore --all --dry-run"+at, "[{data failed} {db planned} {system failed}]")
 	s.restores("backup restore --all"+at, "[{data failed} {db restored} {system failed}]")
 	s.holds("system", "x")
@@ -267,7 +267,7 @@ func newGuestWithBackups(t *testing.T) (s *site, damage func()) {
 	return s, func() { s.ok(nil, os.WriteFile(pieces[0], []byte("rot"), 0o600)) }
 }
 
-const restoreGuest = "backup restore --of-group vm --in-place --at now"
+const restoreGuest = "backup restore --of-together vm --in-place --at now"
 
 func TestFailedRestoreInPlaceLeavesTheWholeGuestAsItWas(t *testing.T) {
 	s, damage := newGuestWithBackups(t)
@@ -306,7 +306,7 @@ func TestFailedRestoreInPlaceLeavesNoJobThatTearsTheGuest(t *testing.T) {
 	file := targetfile.Folder(s.Targets()).Path("offsite")
 	s.ok(nil, os.Rename(file, file+".away"))
 	await.Until(t, "no agent has the target", func() bool {
-		list, err := apicall.Answer[openapi.TargetList](apiclient.ManageOps(s.api).ListTargetsWithResponse(t.Context()))
+		list, err := apicall.Answer[openapi.TargetList](s.api.ListTargetsWithResponse(t.Context()))
 		return err == nil && (len(list.Items) == 0 || len(list.Items[0].Daemons) == 0)
 	})
 	close(agentsAreGone)
@@ -366,7 +366,7 @@ func TestRestoreOfManyOutlastsAnOutage(t *testing.T) {
 	}()
 	awaitJob := func(state openapi.JobState) {
 		await.Until(t, "a restore that is "+string(state), func() bool {
-			api := apiclient.VolumeOps(s.api)
+			api := s.api
 			list, _ := apicall.Answer[openapi.JobList](api.ListJobsWithResponse(t.Context(), nil))
 			return slices.ContainsFunc(list.Items, func(job openapi.Job) bool {
 				return job.Kind == openapi.JobRestoreInPlace && job.State == state
@@ -407,7 +407,7 @@ func TestClustersShareATarget(t *testing.T) {
 	// A program gets the same plan from the route and from the library, also of the volume that is left out.
 	request := openapi.PlanRecoveryParams{Action: openapi.RecoveryRestore, Target: "offsite", Of: "all"}
 	fromRoute, err := apicall.Answer[openapi.RecoveryPlan](
-		apiclient.Ops12(ours.api).PlanRecoveryWithResponse(t.Context(), &request))
+		ours.api.PlanRecoveryWithResponse(t.Context(), &request))
 	ours.ok(nil, err)
 	fromLibrary, err := ours.m.PlanRecovery(t.Context(), request)
 	ours.ok(nil, err)
@@ -417,7 +417,7 @@ func TestClustersShareATarget(t *testing.T) {
 		t.Errorf("the route answers\n%s, and the library\n%s", got, want)
 	}
 	request.InPlace = true
-	_, err = apicall.Checked(apiclient.Ops12(ours.api).PlanRecoveryWithResponse(t.Context(), &request))
+	_, err = apicall.Checked(ours.api.PlanRecoveryWithResponse(t.Context(), &request))
 	if !openapi.IsProblem(err, openapi.ProblemInvalidRequest) {
 		t.Errorf("a plan in place without a time: got %v, want a refusal", err)
 	}
@@ -682,7 +682,7 @@ func TestAlarmOfAFailedStandbyOutlastsARestart(t *testing.T) {
 
 	second.CopyEtcd(t)
 	attempts := func() int {
-		api := apiclient.VolumeOps(second.api)
+		api := second.api
 		list, _ := apicall.Answer[openapi.JobList](api.ListJobsWithResponse(t.Context(), nil))
 		return len(list.Items)
 	}

@@ -9,7 +9,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
@@ -17,7 +16,6 @@ import (
 	"github.com/gravenio/graven/internal/volumes/schedule"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/openapi/manageops"
 )
 
 // NewPolicy returns the command `graven policy`.
@@ -79,15 +77,15 @@ the time, so that not all start at once.`,
 	return cmd
 }
 
-func policyAPI(a *ui.App) (*manageops.ClientWithResponses, error) {
+func policyAPI(a *ui.App) (*openapi.ClientWithResponses, error) {
 	api, err := a.Client()
 	if err != nil {
 		return nil, err
 	}
-	return apiclient.ManageOps(api), nil
+	return api, nil
 }
 
-func noteMissingTarget(ctx context.Context, a *ui.App, api *manageops.ClientWithResponses, name string) {
+func noteMissingTarget(ctx context.Context, a *ui.App, api *openapi.ClientWithResponses, name string) {
 	list, _ := apicall.Answer[openapi.TargetList](api.ListTargetsWithResponse(ctx)) // the policy is set anyway
 	if slices.ContainsFunc(list.Items, func(t openapi.Target) bool { return t.Name == name && len(t.Daemons) == 0 }) {
 		ui.Note(a.Err, "note: no agent has the target %s yet; backups begin when an agent has its file, "+
@@ -178,7 +176,7 @@ func newPolicyRm(a *ui.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			err = ui.Remove(cmd.Context(), func(ctx context.Context) (*manageops.DeletePolicyResponse, error) {
+			err = ui.Remove(cmd.Context(), func(ctx context.Context) (*openapi.DeletePolicyResponse, error) {
 				return api.DeletePolicyWithResponse(ctx, args[0])
 			})
 			if openapi.IsProblem(err, openapi.ProblemNotFound) {

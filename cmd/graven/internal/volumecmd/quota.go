@@ -9,7 +9,6 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/apicall"
@@ -17,7 +16,6 @@ import (
 	"github.com/gravenio/graven/internal/volumes/limits"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/openapi/manageops"
 )
 
 // NewQuota returns the command `graven quota`.
@@ -82,7 +80,7 @@ it is. A quota below the present use is accepted: the volumes stay and work.`,
 		if err != nil {
 			return err
 		}
-		q, err := setQuota(cmd.Context(), apiclient.ManageOps(api), kind, name, size, count, logs)
+		q, err := setQuota(cmd.Context(), api, kind, name, size, count, logs)
 		if err != nil {
 			return err
 		}
@@ -113,7 +111,7 @@ func parseCount(text string) (int64, bool) {
 
 // setQuota keeps a bound for which it gets nil.
 func setQuota(
-	ctx context.Context, api *manageops.ClientWithResponses, kind openapi.QuotaKind, name string,
+	ctx context.Context, api *openapi.ClientWithResponses, kind openapi.QuotaKind, name string,
 	size, count, logs *int64,
 ) (q openapi.Quota, _ error) {
 	q, err := apicall.Answer[openapi.Quota](api.GetQuotaWithResponse(ctx, kind, name))
@@ -164,7 +162,7 @@ func newQuotaLs(a *ui.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			rsp, err := apicall.Checked(apiclient.ManageOps(api).ListQuotasWithResponse(cmd.Context()))
+			rsp, err := apicall.Checked(api.ListQuotasWithResponse(cmd.Context()))
 			if err != nil {
 				return olderForQuotas(err)
 			}
@@ -218,8 +216,8 @@ func newQuotaRm(a *ui.App) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		err = ui.Remove(cmd.Context(), func(ctx context.Context) (*manageops.DeleteQuotaResponse, error) {
-			return apiclient.ManageOps(api).DeleteQuotaWithResponse(ctx, kind, name)
+		err = ui.Remove(cmd.Context(), func(ctx context.Context) (*openapi.DeleteQuotaResponse, error) {
+			return api.DeleteQuotaWithResponse(ctx, kind, name)
 		})
 		if openapi.IsProblem(err, openapi.ProblemNotFound) {
 			return fault.WithHint(err, "`graven quota ls` lists the quotas")

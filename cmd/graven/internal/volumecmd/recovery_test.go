@@ -10,7 +10,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/cmd/graven/internal/backupcmd"
 	"github.com/gravenio/graven/cmd/graven/internal/cmdtest"
 	"github.com/gravenio/graven/internal/apicall"
@@ -53,7 +52,7 @@ func newSite(t *testing.T, other *site) *site {
 		s.ok(nil, targetfile.Folder(s.Targets()).Write(file))
 	}
 	await.Until(t, "the agents have the target", func() bool {
-		list, _ := apicall.Answer[openapi.TargetList](apiclient.ManageOps(s.api).ListTargetsWithResponse(t.Context()))
+		list, _ := apicall.Answer[openapi.TargetList](s.api.ListTargetsWithResponse(t.Context()))
 		return len(list.Items) == 1 && len(list.Items[0].Daemons) == 3
 	})
 	return s
@@ -178,7 +177,7 @@ func TestOneCommandRestoresASite(t *testing.T) {
 	s.create("db", "x", "--policy none")
 	s.fails("backup restore --all --replicas 4", "need 4 hosts")
 	s.fails("backup restore --all --capacity 1TiB", "the pools have room for")
-	s.restores("backup restore --of-group vm --dry-run", "[{data planned} {system planned}]")
+	s.restores("backup restore --of-together vm --dry-run", "[{data planned} {system planned}]")
 	s.restores("backup restore --all", "[{data restored} {db failed} {system restored}]")
 	s.holds("db", "x")
 	s.run("volume rename db other")
@@ -199,11 +198,11 @@ func TestOneCommandRestoresASite(t *testing.T) {
 
 	s.write("data", "x")
 	served := s.open("system", manage.GatewayOptions{})
-	s.fails("backup restore --of-group vm --in-place", "--at is missing")
-	s.restores("backup restore --of-group vm --in-place --at now", "[{data failed} {system failed}]")
+	s.fails("backup restore --of-together vm --in-place", "--at is missing")
+	s.restores("backup restore --of-together vm --in-place --at now", "[{data failed} {system failed}]")
 	s.holds("data", "xd")
 	s.ok(nil, served.Close())
-	s.restores("backup restore --of-group vm --in-place --at now", "[{data restored} {system restored}]")
+	s.restores("backup restore --of-together vm --in-place --at now", "[{data restored} {system restored}]")
 	s.holds("data", "cd")
 
 	var claims struct {

@@ -96,7 +96,7 @@ func TestCopyOfABackupMakesNoBackups(t *testing.T) {
 	s.awaitBackup("v")
 
 	patch := openapi.UpdateVolumeRequest{Name: "plain", Policies: &[]string{}}
-	s.ok(apicall.Checked(apiclient.ManageOps(s.api).UpdateVolumeWithResponse(t.Context(), "chosen", nil, patch)))
+	s.ok(apicall.Checked(s.api.UpdateVolumeWithResponse(t.Context(), "chosen", nil, patch)))
 	if got := s.find("plain").Spec.Policies; len(got) > 0 {
 		t.Errorf("a copy that was to have no policy has %v", got)
 	}

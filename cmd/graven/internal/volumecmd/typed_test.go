@@ -64,7 +64,7 @@ func (e *entrances) byPost(volume string, texts spec.Texts) (string, error) {
 }
 
 func (e *entrances) byPatch(volume string, texts spec.Texts) (string, error) {
-	v, err := apicall.Answer[openapi.Volume](apiclient.ManageOps(e.api).UpdateVolumeWithResponse(e.t.Context(), volume,
+	v, err := apicall.Answer[openapi.Volume](e.api.UpdateVolumeWithResponse(e.t.Context(), volume,
 		nil, openapi.UpdateVolumeRequest{Options: texts}, waiting))
 	return v.HostRisk, err
 }

@@ -24,7 +24,7 @@ func TestGuestIsRestoredWhileAHostIsDown(t *testing.T) {
 	s.Kill("d3")
 	s.AwaitState("d3", openapi.DaemonDown)
 
-	s.must("backup restore --of-group vm --target nas")
+	s.must("backup restore --of-together vm --target nas")
 	s.must("volume show system")
 	s.must("volume rm data --snapshots --yes")
 	s.Kill("d2")

@@ -83,7 +83,7 @@ func TestEachListenerRefusesOtherUsers(t *testing.T) {
 	d := stranger.Dialer(t)
 	s := newOpenSite(t)
 	e2e.Must(t, "volume", "create", "v1", "--api", s.API, "--size", "1MiB", "--replicas", "1",
-		"--log-capacity", "64MiB")
+		"--capacity", "64MiB")
 	gateway := s.ServeVolume(t, "v1", "--metrics-listen", "127.0.0.1:0")
 	nbd, nvme := s.agent.Await(t, `over NBD".* addr=(\S+)`)[1], s.agent.Await(t, `over NVMe/TCP".* addr=(\S+)`)[1]
 

@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/test/e2e"
 	"github.com/gravenio/graven/internal/test/latewrites"
@@ -35,7 +34,8 @@ func TestSharedVolumeIsLinearizable(t *testing.T) {
 	change := func(action openapi.ClientAction) func(int) error {
 		return func(client int) error {
 			return insist(t.Context(), func() error {
-				_, err := apicall.Checked(apiclient.VolumeOps(api).ChangeVolumeClientWithResponse(t.Context(), "v1", openapi.ClientChange{Action: action, Client: e2e.ClientName(client)}))
+				_, err := apicall.Checked(api.ChangeVolumeClientWithResponse(t.Context(), "v1",
+					openapi.ClientChange{Action: action, Client: e2e.ClientName(client)}))
 				return err
 			})
 		}

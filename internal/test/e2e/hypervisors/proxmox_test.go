@@ -251,7 +251,7 @@ func TestProxmoxStorage(t *testing.T) {
 	second["graven_prefix"], second["graven_store"], second["graven_replicas"] = "h", filepath.Join(t.TempDir(), "a; $store"), 2
 	p.check(os.Mkdir(second["graven_store"].(string), 0o700))
 	n.call("on_add_hook", "hv", second)
-	e2e.Must(t, "volume", "create", "far.vm-100-disk-0", "--size", "1MiB", "--log-capacity", "64MiB", "--api", p.API)
+	e2e.Must(t, "volume", "create", "far.vm-100-disk-0", "--size", "1MiB", "--capacity", "64MiB", "--api", p.API)
 	taken := map[string]any{"type": "graven", "graven_prefix": "far"}
 	n.refuses("another Proxmox cluster may use", "on_add_hook", "fv", taken)
 	taken["graven_existing"] = 1

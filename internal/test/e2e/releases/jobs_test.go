@@ -72,7 +72,10 @@ func TestJobsBesideAReleaseWithout(t *testing.T) {
 	s.OK(err)
 
 	// No agent reaches the folder. The first owner claims the job, and dies.
-	rsp, err := apiclient.VolumeOps(api).ClaimJobWithResponse(s.Ctx(), openapi.ClaimJobRequest{ClaimID: uuid.NewString(), Owner: "test", Kinds: []string{"rollback"}, JobID: job.JobID})
+	rsp, err := api.ClaimJobWithResponse(s.Ctx(), openapi.ClaimJobRequest{
+		ClaimID: uuid.NewString(), Owner: "test",
+		Kinds: []string{"rollback"}, JobID: job.JobID,
+	})
 	if err != nil || rsp.JSON200 == nil || rsp.JSON200.Job == nil {
 		t.Fatalf("claim the job: %+v, %v", rsp, err)
 	}

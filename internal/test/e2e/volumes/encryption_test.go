@@ -91,7 +91,7 @@ func (s *secretSite) serve(volume string, more ...string) (*e2e.Gateway, *nbd.Cl
 }
 
 func (s *secretSite) dataKeys(who, volume, of string) ([]byte, error) {
-	got, err := apicall.Answer[openapi.DataKeys](apiclient.ManageOps(s.apiOf(who)).UnwrapVolumeKeysWithResponse(
+	got, err := apicall.Answer[openapi.DataKeys](s.apiOf(who).UnwrapVolumeKeysWithResponse(
 		s.t.Context(), volume, openapi.UnwrapVolumeKeysRequest{Keys: *s.Volume(of).Encryption}))
 	return got.DataKeys, err
 }

@@ -33,7 +33,7 @@ func awaitNoCopies(c *e2e.Dev) {
 func TestVolume(t *testing.T) {
 	e2e.Long(t)
 	c := e2e.VolumeCluster(t, e2e.LongLease)
-	create := []string{"volume", "create", "v1", "--size", "1GiB", "--log-capacity", "64MiB", "--api", c.API}
+	create := []string{"volume", "create", "v1", "--size", "1GiB", "--capacity", "64MiB", "--api", c.API}
 	if out := e2e.Must(t, create...); !strings.Contains(out, "idle") || !strings.Contains(out, "cluster") {
 		t.Errorf("create: %s", out)
 	}
@@ -116,7 +116,7 @@ func TestVolumeStoreIsFull(t *testing.T) {
 	e2e.Long(t)
 	store := disk.Ext4(t, 48<<20)
 	c := e2e.VolumeCluster(t, e2e.LongLease)
-	e2e.Must(t, "volume", "create", "v1", "--size", "1GiB", "--log-capacity", "64MiB", "--store", store, "--api", c.API)
+	e2e.Must(t, "volume", "create", "v1", "--size", "1GiB", "--capacity", "64MiB", "--store", store, "--api", c.API)
 	filler := filepath.Join(store, "filler")
 	if err := os.WriteFile(filler, bytes.Repeat([]byte{1}, 36<<20), 0o600); err != nil {
 		t.Fatal(err)
@@ -153,7 +153,7 @@ func TestVolumeCannotBeServed(t *testing.T) {
 	e2e.Long(t)
 	c := e2e.VolumeCluster(t, e2e.LongLease)
 	store, dir := t.TempDir(), t.TempDir()
-	e2e.Must(t, "volume", "create", "v1", "--size", "1GiB", "--log-capacity", "64MiB", "--store", store, "--api", c.API)
+	e2e.Must(t, "volume", "create", "v1", "--size", "1GiB", "--capacity", "64MiB", "--store", store, "--api", c.API)
 	if err := os.WriteFile(filepath.Join(store, c.Volume("v1").VolumeID), nil, 0o600); err != nil { // in the place of a folder
 		t.Fatal(err)
 	}
@@ -203,7 +203,8 @@ func TestVolumeOnS3(t *testing.T) { // not in parallel: it sets keys in the envi
 	if _, errs, status := e2e.Run(t, nil, "volume", "create", "v1", "--size", "1GiB", "--store", "s3://nobucket?endpoint="+s3.Endpoint, "--api", c.API); status != 1 || !strings.Contains(errs, "nobucket") {
 		t.Errorf("no bucket: %d, %s", status, errs)
 	}
-	e2e.Must(t, "volume", "create", "v1", "--size", "1GiB", "--log-capacity", "64MiB", "--store", "s3://volumes/a?endpoint="+s3.Endpoint, "--api", c.API)
+	e2e.Must(t, "volume", "create", "v1", "--size", "1GiB", "--capacity", "64MiB", "--store",
+		"s3://volumes/a?endpoint="+s3.Endpoint, "--api", c.API)
 	socket := filepath.Join(t.TempDir(), "v1")
 	s := c.ServeVolumeAt(t, "v1", socket)
 	s.Must("write -P 1 0 100M")

@@ -6,7 +6,10 @@ actions:
   - {target: "$.paths.*.*.responses['400']", remove: true}
   - {target: "$.paths.*.*.responses['404']", remove: true}
   - {target: "$.paths.*.*.responses['409']", remove: true}
+  - {target: "$.paths.*.*.responses['410']", remove: true}
   - {target: "$.paths.*.*.responses['412']", remove: true}
+  - {target: "$.paths.*.*.responses['413']", remove: true}
+  - {target: "$.paths.*.*.responses['416']", remove: true}
   - {target: "$.paths.*.*.responses['422']", remove: true}
   - {target: "$.paths.*.*.responses['429']", remove: true}
   - {target: "$.paths.*.*.responses['503']", remove: true}
