@@ -40,6 +40,6 @@
 //
 // # On the wire
 //
-// See packages openapi (the control plane) and rdmaio (the daemons). Packages replog and
-// volume/manage have the operations that this package leaves out.
+// See packages openapi (the control plane) and rdmaio (the daemons). Package volume/manage
+// has the operations on volumes that this package leaves out.
 package graven
