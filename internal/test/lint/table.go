@@ -77,7 +77,7 @@ func Table() []Package {
 			"internal/settings", "internal/socket", "internal/volumes/claim", "internal/volumes/jobclient",
 			"internal/volumes/damagetext", "internal/volumes/limits", "internal/volumes/schedule",
 			"internal/volumes/spec",
-			"internal/volumes/volumeorder", "openapi", "openapi/manageops", "rdmaio/verbs", "replog", "volume",
+			"internal/volumes/volumeorder", "openapi", "rdmaio/verbs", "replog", "volume",
 			"volume/control", "volume/format", "volume/kernel", "volume/manage", "volume/mirror", "volume/objects",
 		}, Tests: []string{
 			"csi", "internal/volumes/masterkey", "internal/volumes/targetfile", "store", "store/history",
