@@ -322,7 +322,7 @@ type ClientInterface interface {
 	// GetHistory Show the guests' requests, the appends, the stores' lag and the space of the last hour
 	//
 	// The history of one log, volume or daemon, or of the cluster if there is no parameter. A daemon's history adds up the
-	// logs that have a replica on it now. Writers report their appends when they renew their leases; writers older than 0.4.0 don't. Each server
+	// logs that have a replica on it now. Writers report their appends when they renew their leases. Each server
 	// keeps the history in memory, so it begins at the server's start. It ends up to a minute
 	// before now, because later reports are still under way.
 	//
@@ -1133,8 +1133,6 @@ type ClientInterface interface {
 
 	// ListHostWithBody Put a host into a volume's list
 	//
-	// For a volume with three copies, set `client_level` to 1, which says that the host runs 0.9.0 or later.
-	//
 	// Only gateways on listed hosts open the volume. A second host that has joined reads through the first, and takes the volume with its
 	// guest's first write. If it has had no gateway for a minute, another host can join in its place.
 	//
@@ -1144,8 +1142,6 @@ type ClientInterface interface {
 	ListHostWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
 
 	// ListHost Put a host into a volume's list
-	//
-	// For a volume with three copies, set `client_level` to 1, which says that the host runs 0.9.0 or later.
 	//
 	// Only gateways on listed hosts open the volume. A second host that has joined reads through the first, and takes the volume with its
 	// guest's first write. If it has had no gateway for a minute, another host can join in its place.
@@ -1242,7 +1238,7 @@ type ClientInterface interface {
 	// SetVolumeLimitsWithBody Replace a volume's limits on IOPS and bandwidth
 	//
 	// A gateway that serves the volume applies the limits at once. An absent member removes that limit, so `{}`
-	// removes all. Gateways before 0.10.0 ignore limits. A clone inherits only locked limits.
+	// removes all. A clone inherits only locked limits.
 	//
 	// Takes any type of body and a specified content type.
 	//
@@ -1252,7 +1248,7 @@ type ClientInterface interface {
 	// SetVolumeLimits Replace a volume's limits on IOPS and bandwidth
 	//
 	// A gateway that serves the volume applies the limits at once. An absent member removes that limit, so `{}`
-	// removes all. Gateways before 0.10.0 ignore limits. A clone inherits only locked limits.
+	// removes all. A clone inherits only locked limits.
 	//
 	// Takes a body of the `application/json` content type.
 	//
@@ -2119,7 +2115,7 @@ func (c *Client) GetEvents(ctx context.Context, params *GetEventsParams, reqEdit
 // GetHistory Show the guests' requests, the appends, the stores' lag and the space of the last hour
 //
 // The history of one log, volume or daemon, or of the cluster if there is no parameter. A daemon's history adds up the
-// logs that have a replica on it now. Writers report their appends when they renew their leases; writers older than 0.4.0 don't. Each server
+// logs that have a replica on it now. Writers report their appends when they renew their leases. Each server
 // keeps the history in memory, so it begins at the server's start. It ends up to a minute
 // before now, because later reports are still under way.
 //
@@ -3830,8 +3826,6 @@ func (c *Client) GetVolumeHosts(ctx context.Context, volume VolumeRef, params *G
 
 // ListHostWithBody Put a host into a volume's list
 //
-// For a volume with three copies, set `client_level` to 1, which says that the host runs 0.9.0 or later.
-//
 // Only gateways on listed hosts open the volume. A second host that has joined reads through the first, and takes the volume with its
 // guest's first write. If it has had no gateway for a minute, another host can join in its place.
 //
@@ -3851,8 +3845,6 @@ func (c *Client) ListHostWithBody(ctx context.Context, volume VolumeRef, content
 }
 
 // ListHost Put a host into a volume's list
-//
-// For a volume with three copies, set `client_level` to 1, which says that the host runs 0.9.0 or later.
 //
 // Only gateways on listed hosts open the volume. A second host that has joined reads through the first, and takes the volume with its
 // guest's first write. If it has had no gateway for a minute, another host can join in its place.
@@ -4059,7 +4051,7 @@ func (c *Client) GetVolumeLimits(ctx context.Context, volume VolumeRef, reqEdito
 // SetVolumeLimitsWithBody Replace a volume's limits on IOPS and bandwidth
 //
 // A gateway that serves the volume applies the limits at once. An absent member removes that limit, so `{}`
-// removes all. Gateways before 0.10.0 ignore limits. A clone inherits only locked limits.
+// removes all. A clone inherits only locked limits.
 //
 // Takes any type of body and a specified content type.
 //
@@ -4079,7 +4071,7 @@ func (c *Client) SetVolumeLimitsWithBody(ctx context.Context, volume VolumeRef, 
 // SetVolumeLimits Replace a volume's limits on IOPS and bandwidth
 //
 // A gateway that serves the volume applies the limits at once. An absent member removes that limit, so `{}`
-// removes all. Gateways before 0.10.0 ignore limits. A clone inherits only locked limits.
+// removes all. A clone inherits only locked limits.
 //
 // Takes a body of the `application/json` content type.
 //
@@ -11391,7 +11383,7 @@ type ClientWithResponsesInterface interface {
 	// GetHistoryWithResponse Show the guests' requests, the appends, the stores' lag and the space of the last hour
 	//
 	// The history of one log, volume or daemon, or of the cluster if there is no parameter. A daemon's history adds up the
-	// logs that have a replica on it now. Writers report their appends when they renew their leases; writers older than 0.4.0 don't. Each server
+	// logs that have a replica on it now. Writers report their appends when they renew their leases. Each server
 	// keeps the history in memory, so it begins at the server's start. It ends up to a minute
 	// before now, because later reports are still under way.
 	//
@@ -12278,8 +12270,6 @@ type ClientWithResponsesInterface interface {
 
 	// ListHostWithBodyWithResponse Put a host into a volume's list
 	//
-	// For a volume with three copies, set `client_level` to 1, which says that the host runs 0.9.0 or later.
-	//
 	// Only gateways on listed hosts open the volume. A second host that has joined reads through the first, and takes the volume with its
 	// guest's first write. If it has had no gateway for a minute, another host can join in its place.
 	//
@@ -12289,8 +12279,6 @@ type ClientWithResponsesInterface interface {
 	ListHostWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*ListHostResponse, error)
 
 	// ListHostWithResponse Put a host into a volume's list
-	//
-	// For a volume with three copies, set `client_level` to 1, which says that the host runs 0.9.0 or later.
 	//
 	// Only gateways on listed hosts open the volume. A second host that has joined reads through the first, and takes the volume with its
 	// guest's first write. If it has had no gateway for a minute, another host can join in its place.
@@ -12391,7 +12379,7 @@ type ClientWithResponsesInterface interface {
 	// SetVolumeLimitsWithBodyWithResponse Replace a volume's limits on IOPS and bandwidth
 	//
 	// A gateway that serves the volume applies the limits at once. An absent member removes that limit, so `{}`
-	// removes all. Gateways before 0.10.0 ignore limits. A clone inherits only locked limits.
+	// removes all. A clone inherits only locked limits.
 	//
 	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 	//
@@ -12401,7 +12389,7 @@ type ClientWithResponsesInterface interface {
 	// SetVolumeLimitsWithResponse Replace a volume's limits on IOPS and bandwidth
 	//
 	// A gateway that serves the volume applies the limits at once. An absent member removes that limit, so `{}`
-	// removes all. Gateways before 0.10.0 ignore limits. A clone inherits only locked limits.
+	// removes all. A clone inherits only locked limits.
 	//
 	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 	//
@@ -17964,7 +17952,7 @@ func (c *ClientWithResponses) GetEventsWithResponse(ctx context.Context, params 
 // GetHistoryWithResponse Show the guests' requests, the appends, the stores' lag and the space of the last hour
 //
 // The history of one log, volume or daemon, or of the cluster if there is no parameter. A daemon's history adds up the
-// logs that have a replica on it now. Writers report their appends when they renew their leases; writers older than 0.4.0 don't. Each server
+// logs that have a replica on it now. Writers report their appends when they renew their leases. Each server
 // keeps the history in memory, so it begins at the server's start. It ends up to a minute
 // before now, because later reports are still under way.
 //
@@ -19391,8 +19379,6 @@ func (c *ClientWithResponses) GetVolumeHostsWithResponse(ctx context.Context, vo
 
 // ListHostWithBodyWithResponse Put a host into a volume's list
 //
-// For a volume with three copies, set `client_level` to 1, which says that the host runs 0.9.0 or later.
-//
 // Only gateways on listed hosts open the volume. A second host that has joined reads through the first, and takes the volume with its
 // guest's first write. If it has had no gateway for a minute, another host can join in its place.
 //
@@ -19408,8 +19394,6 @@ func (c *ClientWithResponses) ListHostWithBodyWithResponse(ctx context.Context, 
 }
 
 // ListHostWithResponse Put a host into a volume's list
-//
-// For a volume with three copies, set `client_level` to 1, which says that the host runs 0.9.0 or later.
 //
 // Only gateways on listed hosts open the volume. A second host that has joined reads through the first, and takes the volume with its
 // guest's first write. If it has had no gateway for a minute, another host can join in its place.
@@ -19576,7 +19560,7 @@ func (c *ClientWithResponses) GetVolumeLimitsWithResponse(ctx context.Context, v
 // SetVolumeLimitsWithBodyWithResponse Replace a volume's limits on IOPS and bandwidth
 //
 // A gateway that serves the volume applies the limits at once. An absent member removes that limit, so `{}`
-// removes all. Gateways before 0.10.0 ignore limits. A clone inherits only locked limits.
+// removes all. A clone inherits only locked limits.
 //
 // Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 //
@@ -19592,7 +19576,7 @@ func (c *ClientWithResponses) SetVolumeLimitsWithBodyWithResponse(ctx context.Co
 // SetVolumeLimitsWithResponse Replace a volume's limits on IOPS and bandwidth
 //
 // A gateway that serves the volume applies the limits at once. An absent member removes that limit, so `{}`
-// removes all. Gateways before 0.10.0 ignore limits. A clone inherits only locked limits.
+// removes all. A clone inherits only locked limits.
 //
 // Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 //

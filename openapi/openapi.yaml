@@ -75,14 +75,14 @@ info:
     | `urn:graven:problem:name-taken` | 409 | another log or volume has this name |
     | `urn:graven:problem:other-host` | 409 | the volume is on another host, which `detail` names; `graven volume takeover` takes it from there |
     | `urn:graven:problem:not-served` | 409 | no gateway serves the volume, and no agent can do this in its place; see `detail` |
-    | `urn:graven:problem:gateway-silent` | 409 | the volume's gateway has not answered in time: it is of an older release, has crashed, or its log is not available; the change may still be made |
+    | `urn:graven:problem:gateway-silent` | 409 | the volume's gateway has not answered in time: it has crashed, or its log is not available; the change may still be made |
     | `urn:graven:problem:job-conflict` | 409 | another job of the volume has not ended; `job_id` names that job: wait for it, or cancel it |
     | `urn:graven:problem:job-lost` | 409 | the caller no longer owns the job: stop working on it |
     | `urn:graven:problem:job-failed` | 409 | the job has failed for a reason that has no other type; see `detail` |
     | `urn:graven:problem:job-cancelled` | 409 | a client has cancelled the job |
     | `urn:graven:problem:job-expired` | 409 | the snapshot was not taken before the job's deadline |
     | `urn:graven:problem:outcome-unknown` | 409 | the job was abandoned, or etcd was restored, so its work may be done wholly, partly or not at all; look at the volume |
-    | `urn:graven:problem:jobs-unavailable` | 409 | an API server or the volume's gateway is too old for this job, or etcd was restored less than a minute ago |
+    | `urn:graven:problem:jobs-unavailable` | 409 | the volume's gateway takes no such job, or etcd was restored less than a minute ago |
     | `urn:graven:problem:loses-data` | 409 | the job would destroy data, and the request does not allow that |
     | `urn:graven:problem:store-full` | 409 | the volume's store has no room |
     | `urn:graven:problem:volume-damaged` | 409 | objects of the volume are damaged or missing |
@@ -400,7 +400,7 @@ paths:
         '400': {$ref: '#/components/responses/BadRequest'}
         '404': {$ref: '#/components/responses/NotFound'}
         '409':
-          description: The daemon was changed at the same time, or a maintenance can't begin because an API server is older than 0.10.0.
+          description: The daemon was changed at the same time.
           x-problem-types: [conflict]
           content: *problem
         '503': {$ref: '#/components/responses/Unavailable'}
@@ -505,7 +505,7 @@ paths:
         '400': {$ref: '#/components/responses/BadRequest'}
         '404': {$ref: '#/components/responses/NotFound'}
         '409':
-          description: An API server is older than 0.9.0, or the disk that is to be forgotten is in use.
+          description: The disk that is to be forgotten is in use.
           x-problem-types: [conflict]
           content: *problem
         '503': {$ref: '#/components/responses/Unavailable'}
@@ -1092,7 +1092,7 @@ paths:
         '409':
           description: |
             The name is taken, too few daemons meet the placement rules, or a volume can't be cloned (conflict), because it is being
-            deleted or an API server is of an older release.
+            deleted.
           x-problem-types: &routeProblems [job-conflict, jobs-unavailable, name-taken, log-in-use, other-host, loses-data, conflict, no-placement, job-failed, job-cancelled, job-expired, outcome-unknown, store-full, volume-damaged, quota-exceeded, key-unusable, not-served, gateway-silent]
           content: *problem
         '422': {$ref: '#/components/responses/IdempotencyMismatch'}
@@ -1243,8 +1243,7 @@ paths:
         '404': {$ref: '#/components/responses/NotFound'}
         '409':
           description: |
-            A gateway serves the volume, it has no clones, no gateway keeps the snapshot for one of them yet, it was changed at the same time, or
-            an API server is of an older release.
+            A gateway serves the volume, it has no clones, no gateway keeps the snapshot for one of them yet, or it was changed at the same time.
           x-problem-types: [log-in-use, conflict, job-conflict]
           content: *problem
         '412': {$ref: '#/components/responses/PreconditionFailed'}
@@ -1320,8 +1319,8 @@ paths:
         '404': {$ref: '#/components/responses/NotFound'}
         '409':
           description: |
-            A writer has the old log open, too few daemons meet the placement rules, or the volume is being deleted, was changed at the
-            same time, or an API server is of an older release (conflict).
+            A writer has the old log open, too few daemons meet the placement rules, or the volume is being deleted or was changed at the
+            same time (conflict).
           x-problem-types: [log-in-use, no-placement, set-behind, conflict, quota-exceeded]
           content: *problem
         '412':
@@ -1432,7 +1431,7 @@ paths:
         '404': {$ref: '#/components/responses/NotFound'}
         '409':
           description: |
-            The volume can't be moved now, its gateway can't reach the store, or API servers of an older release are running (conflict); its
+            The volume can't be moved now, or its gateway can't reach the store (conflict); its
             gateway did not answer (gateway-silent); or there is no place for its copies on the daemons' disks (no-placement).
           x-problem-types: [conflict, gateway-silent, no-placement]
           content: *problem
@@ -1532,7 +1531,7 @@ paths:
         '400': {$ref: '#/components/responses/BadRequest'}
         '404': {$ref: '#/components/responses/NotFound'}
         '409':
-          description: No disk can take a third copy, the volume's guest is migrating, or its gateway or an API server is older than 0.9.0.
+          description: No disk can take a third copy, or another change was made at the same time.
           x-problem-types: [conflict, no-placement]
           content: *problem
         '412': {$ref: '#/components/responses/PreconditionFailed'}
@@ -1563,7 +1562,7 @@ paths:
       summary: Replace a volume's limits on IOPS and bandwidth
       description: |
         A gateway that serves the volume applies the limits at once. An absent member removes that limit, so `{}`
-        removes all. Gateways before 0.10.0 ignore limits. A clone inherits only locked limits.
+        removes all. A clone inherits only locked limits.
       parameters:
         - $ref: '#/components/parameters/IfMatch'
       requestBody:
@@ -1581,7 +1580,7 @@ paths:
         '400': {$ref: '#/components/responses/BadRequest'}
         '404': {$ref: '#/components/responses/NotFound'}
         '409':
-          description: An API server is older than 0.10.0, or another change was made at the same time.
+          description: Another change was made at the same time.
           x-problem-types: [conflict]
           content: *problem
         '412': {$ref: '#/components/responses/PreconditionFailed'}
@@ -1641,7 +1640,7 @@ paths:
         '400': {$ref: '#/components/responses/BadRequest'}
         '404': {$ref: '#/components/responses/NotFound'}
         '409':
-          description: Another copy is moving or needs a repair, an API server is older than 0.9.0, or no disk can take the copy.
+          description: Another copy is moving or needs a repair, or no disk can take the copy.
           x-problem-types: [conflict, no-placement]
           content: *problem
         '503': {$ref: '#/components/responses/Unavailable'}
@@ -1709,7 +1708,7 @@ paths:
         '400': {$ref: '#/components/responses/BadRequest'}
         '404': {$ref: '#/components/responses/NotFound'}
         '409':
-          description: The gateway can't do this (conflict), for example because the disk is larger. For a block size, a gateway serves it, or older servers run (conflict).
+          description: The gateway can't do this (conflict), for example because the disk is larger. For a block size, a gateway serves it (conflict).
           x-problem-types: *routeProblems
           content: *problem
         '412': {$ref: '#/components/responses/PreconditionFailed'}
@@ -1835,7 +1834,7 @@ paths:
         '400': {$ref: '#/components/responses/BadRequest'}
         '404': {$ref: '#/components/responses/NotFound'}
         '409':
-          description: The volume is in use, no agent can run its gateway, or an API server is older than 0.9.0.
+          description: The volume is in use, or no agent can run its gateway.
           x-problem-types: [conflict, log-in-use, other-host]
           content: *problem
         '503': {$ref: '#/components/responses/Unavailable'}
@@ -1977,8 +1976,7 @@ paths:
         '404': {$ref: '#/components/responses/NotFound'}
         '409':
           description: |
-            The volume is in use (log-in-use, other-host). No agent accepts NVMe hosts, a server or an agent is older than 0.12.0,
-            or the mapping needs `confirm` (conflict).
+            The volume is in use (log-in-use, other-host). No agent accepts NVMe hosts, or the mapping needs `confirm` (conflict).
             Or the mapping is recorded, but no gateway has confirmed it yet (gateway-silent); then repeat the request.
           x-problem-types: [conflict, log-in-use, other-host, gateway-silent]
           content: *problem
@@ -2061,8 +2059,6 @@ paths:
       tags: [volumes]
       summary: Put a host into a volume's list
       description: |
-        For a volume with three copies, set `client_level` to 1, which says that the host runs 0.9.0 or later.
-
         Only gateways on listed hosts open the volume. A second host that has joined reads through the first, and takes the volume with its
         guest's first write. If it has had no gateway for a minute, another host can join in its place.
       requestBody:
@@ -2081,8 +2077,7 @@ paths:
         '404': {$ref: '#/components/responses/NotFound'}
         '409':
           description: |
-            Another host uses the volume, there is no gateway to join (not-served), the volume is being deleted, or API servers of an older release
-            run (conflict).
+            Another host uses the volume, there is no gateway to join (not-served), or the volume is being deleted (conflict).
           x-problem-types: [other-host, not-served, conflict]
           content: *problem
         '503': {$ref: '#/components/responses/Unavailable'}
@@ -2966,7 +2961,7 @@ paths:
               examples: {Policy: {$ref: '#/components/examples/Policy'}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '409':
-          description: An API server is older than 0.10.0, or another change was made at the same time.
+          description: Another change was made at the same time.
           x-problem-types: [conflict]
           content: *problem
         '503': {$ref: '#/components/responses/Unavailable'}
@@ -3193,7 +3188,7 @@ paths:
         '400': {$ref: '#/components/responses/BadRequest'}
         '404': {$ref: '#/components/responses/NotFound'}
         '409':
-          description: An API server is older than 0.10.0, or another change was made at the same time.
+          description: Another change was made at the same time.
           x-problem-types: [conflict]
           content: *problem
         '412': {$ref: '#/components/responses/PreconditionFailed'}
@@ -3220,7 +3215,7 @@ paths:
         '400': {$ref: '#/components/responses/BadRequest'}
         '404': {$ref: '#/components/responses/NotFound'}
         '409':
-          description: An API server is older than 0.10.0, or the caller owns no job that may change the role.
+          description: The caller owns no job that may change the role.
           x-problem-types: [conflict]
           content: *problem
         '503': {$ref: '#/components/responses/Unavailable'}
@@ -3501,7 +3496,7 @@ paths:
               examples: {Quota: {$ref: '#/components/examples/Quota'}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '409':
-          description: An API server is older than 0.10.0, or another change was made at the same time.
+          description: Another change was made at the same time.
           x-problem-types: [conflict]
           content: *problem
         '503': {$ref: '#/components/responses/Unavailable'}
@@ -3517,7 +3512,7 @@ paths:
         '400': {$ref: '#/components/responses/BadRequest'}
         '404': {$ref: '#/components/responses/NotFound'}
         '409':
-          description: An API server is older than 0.10.0, or another change was made at the same time.
+          description: Another change was made at the same time.
           x-problem-types: [conflict]
           content: *problem
         '503': {$ref: '#/components/responses/Unavailable'}
@@ -3625,7 +3620,7 @@ paths:
       summary: Show the guests' requests, the appends, the stores' lag and the space of the last hour
       description: |
         The history of one log, volume or daemon, or of the cluster if there is no parameter. A daemon's history adds up the
-        logs that have a replica on it now. Writers report their appends when they renew their leases; writers older than 0.4.0 don't. Each server
+        logs that have a replica on it now. Writers report their appends when they renew their leases. Each server
         keeps the history in memory, so it begins at the server's start. It ends up to a minute
         before now, because later reports are still under way.
       parameters:
@@ -4742,7 +4737,9 @@ components:
           items: {$ref: '#/components/schemas/ReplicaSeal'}
         version:
           type: string
-          description: Version of the daemon's program.
+          description: |
+            Version of the daemon's program. A Go client that reports the version of a Graven agent before 0.12.0, such as `0.11.0`, is
+            refused (400). Give your own daemon's version a prefix, such as `v`.
           maxLength: 128
           example: v0.1.0
         keys_version: {$ref: '#/components/schemas/KeysVersion'}
@@ -5195,7 +5192,7 @@ components:
       additionalProperties: false
       properties: &volumeSpec
         block_size_bytes:
-          description: If absent, a clone has that of its origin. Another volume has 512, or 4096 while servers of an older release run.
+          description: If absent, a clone has that of its origin. Another volume has 512.
           allOf:
             - $ref: '#/components/schemas/BlockSize'
         replicas:
@@ -5353,7 +5350,7 @@ components:
         format_version:
           type: integer
           format: int32
-          description: The format that the volume gets at least; 2 if absent. Format 3 is for volumes on store disks, and releases before 0.10.0 can't open it.
+          description: The format that the volume gets at least; 2 if absent. Format 3 is for volumes on store disks.
           minimum: 2
           maximum: 3
         with_snapshots:
@@ -5446,7 +5443,7 @@ components:
           description: The gateway, agent or command that works on the job, or that was the last to do so.
         owner_role:
           type: string
-          description: What `owner` is, `gateway`, `agent` or `command`. Absent if a server before 0.10.0 has changed the job.
+          description: What `owner` is, `gateway`, `agent` or `command`. The stored record of a job may lack it.
         owner_host: {type: string, description: The `host` of the owner's claim.}
         owner_pid: {type: integer, format: int32, x-go-name: OwnerPID, description: The `pid` of the owner's claim.}
         waits_for:
@@ -6041,7 +6038,7 @@ components:
           description: Other daemons shall not test whether they can connect to the address, such as when only clients can.
         audits:
           type: boolean
-          description: The daemon audits copies when an answer asks for it. Daemons of older releases don't.
+          description: The daemon audits copies when an answer asks for it.
         weight: *storeWeight
         client_level: {$ref: '#/components/schemas/ClientLevel'}
         several: {type: boolean, description: 'The daemon has other disks, too, each with its own reports.'}
@@ -6055,7 +6052,7 @@ components:
           minimum: 0
         describes:
           type: boolean
-          description: The daemon stores descriptions when an answer asks for it. Daemons of older releases don't.
+          description: The daemon stores descriptions when an answer asks for it.
         copies:
           type: array
           description: All copies on the disk.
@@ -6148,7 +6145,7 @@ components:
           description: The volume's newest registered checkpoint; absent if there is none.
         last_segment:
           type: string
-          description: The volume's newest registered segment; absent if its gateway is of an older release.
+          description: The volume's newest registered segment; a stored report may lack it.
         clones:
           type: array
           description: For a deleted volume, the clones for which it is kept. The copy must have only what they need.
@@ -6176,8 +6173,8 @@ components:
       type: object
       required: [remove, tend, report_every_seconds]
       properties:
-        several_disks: {type: boolean, description: 'All API servers know several disks for a daemon. Until then, it reports only one.'}
-        max_fill_percent: {type: integer, format: int32, description: 'Up to which fill rebuilds, moves and jobs may write to the disk. Servers before 0.10.0 leave it out.'}
+        several_disks: {type: boolean, description: 'Always true. An agent of 0.12.0 reports only one disk without it.'}
+        max_fill_percent: {type: integer, format: int32, description: 'Up to which fill rebuilds, moves and jobs may write to the disk.'}
         remove:
           type: array
           description: Copies that are no longer needed. The daemon removes them with all their objects.
@@ -6395,11 +6392,11 @@ components:
           description: The writer is an agent that recovers the log.
         role:
           type: string
-          description: The `role` with which it opened the log; absent without one, and if a server before 0.10.0 has recorded it.
+          description: The `role` with which it opened the log; absent without one.
         since: {type: string, format: date-time}
         identity:
           type: string
-          description: Name in the certificate or token with which it opened the log; absent without one, and if a server before 0.10.0 has recorded it.
+          description: Name in the certificate or token with which it opened the log; absent without one.
     WriterID:
       type: string
       description: ID that the server gives a writer when it opens the log.
@@ -6690,7 +6687,7 @@ components:
         spec:
           type: object
           x-go-type: VolumeSpec
-          description: The volume's present `VolumeSpec`. Servers before 0.11.0 leave it out.
+          description: The volume's present `VolumeSpec`.
           properties: &answeredSpec
             <<: *volumeSpec
             placement: {type: object, additionalProperties: true, description: As in `PlacementRules`.}
@@ -6709,10 +6706,9 @@ components:
           description: |
             How many copies count in the weakest part of the volume and its origins: they are complete, available, in different failure domains,
             and on daemons with the volume's labels. Absent for other stores, for a volume that was never opened, and from servers before 0.10.0.
-        wanted_copies: {type: integer, format: int32, description: How many copies the volume shall have on the cluster's own disks. Servers before 0.9.0 leave it out.}
+        wanted_copies: {type: integer, format: int32, description: How many copies the volume shall have on the cluster's own disks.}
         size_bytes: {$ref: '#/components/schemas/VolumeSize'}
         block_size_bytes:
-          description: Absent from servers of older releases.
           allOf:
             - $ref: '#/components/schemas/BlockSize'
         stores:
@@ -6752,8 +6748,8 @@ components:
           type: integer
           format: int32
           description: |
-            The format in which the volume's first gateway makes the disk; `format_version` in the report says what it has now. Absent
-            from servers of older releases, for 1. It becomes 3 when the first gateway or an upgrade gives the volume that format.
+            The format in which the volume's first gateway makes the disk; `format_version` in the report says what it has now.
+            It becomes 3 when the first gateway or an upgrade gives the volume that format.
           minimum: 0
         report:
           type: object
@@ -6766,7 +6762,7 @@ components:
         snapshot_count:
           type: integer
           format: int32
-          description: How many snapshots the volume has; absent if it has none, and from servers of older releases.
+          description: How many snapshots the volume has; absent if it has none.
           minimum: 0
         unfinished_import: {$ref: '#/components/schemas/UnfinishedImport'}
         cloned_from: {$ref: '#/components/schemas/ClonedFrom'}
@@ -7376,7 +7372,6 @@ components:
           x-go-type-skip-optional-pointer: false
           description: |
             Whether the copy counts towards `wanted_copies`: it is complete and available, lacks no object, and is not misplaced.
-            Servers older than 0.10.0 omit it.
         misplaced:
           type: string
           description: Why the copy does not count, if it shares its failure domain with another copy, or its daemon lacks a label that the volume requires.
@@ -7508,7 +7503,7 @@ components:
           format: int64
           description: Each change of the list gives it another one.
           minimum: 0
-        wanted_copies: {type: integer, format: int32, description: How many copies the volume shall have on the cluster's own disks. Servers before 0.9.0 leave it out.}
+        wanted_copies: {type: integer, format: int32, description: How many copies the volume shall have on the cluster's own disks.}
         min_copies:
           type: integer
           format: int32
@@ -7561,7 +7556,7 @@ components:
         garbage_bytes: &garbage
           type: integer
           format: int64
-          description: The part of `stored_bytes` that is deleted if a store disk of the volume is more than 70% full; an estimate. Gateways before 0.11.0 don't report it.
+          description: The part of `stored_bytes` that is deleted if a store disk of the volume is more than 70% full; an estimate.
           minimum: 0
         compression: {$ref: '#/components/schemas/Compression'}
         unstored_bytes: &unstored
@@ -7602,7 +7597,7 @@ components:
           type: integer
           format: int32
           description: |
-            The format of the volume in its store. A volume of format 1 can be served by release 0.2.0, and garbage collection deletes only its
+            The format of the volume in its store. In a volume of format 1, garbage collection deletes only the
             objects without live blocks; `graven volume upgrade` changes that.
           minimum: 0
         uncopied_bytes: &uncopied
@@ -7727,9 +7722,8 @@ components:
     Plaintext:
       type: string
       description: |
-        Whether an encrypted volume or its snapshots have blocks of a plain origin, which a `flatten` encrypts. It is `unknown` for a
-        volume of 0.10.0, and for an adopted volume, until a later release has opened the volume. Absent for a plain volume, and from
-        servers before 0.11.0.
+        Whether an encrypted volume or its snapshots have blocks of a plain origin, which a `flatten` encrypts. It is `unknown` for an
+        adopted volume, and for one whose stored record lacks the fact, until the volume is opened. Absent for a plain volume.
       enum: [none, some, unknown]
       x-enum-varnames: [PlaintextNone, PlaintextSome, PlaintextUnknown]
     RewrapVolumeKeysRequest:
@@ -7812,7 +7806,7 @@ components:
     ClientLevel:
       type: integer
       format: int32
-      description: Which volumes the caller can maintain. Level 1 knows three copies, and parts. Level 2 knows volumes of format 3, and level 3 compression.
+      description: Graven's agents, gateways and commands send 3. A Go client that sends less counts as one from before 0.12.0, and is refused (400). To list a host, it may leave the level out.
       minimum: 0
     CopyCount:
       type: integer
@@ -8218,13 +8212,11 @@ components:
         clone:
           type: boolean
           description: |
-            Set with `volume` by a gateway that knows that the volume is a clone. Without it, the log of a clone is not opened (400): a gateway
-            of an older release would serve an empty disk.
+            Set with `volume` by a gateway that knows that the volume is a clone. Servers of 0.12.0 open the log of a clone only with it.
         keeps_clones:
           type: boolean
           description: |
-            Set with `volume` by a writer that reports `deleting` before it deletes a snapshot. Without it, a writer named `volume command` is
-            refused (409) while a clone waits for a snapshot of the volume.
+            Set with `volume` by a writer that reports `deleting` before it deletes a snapshot. Only servers of 0.12.0 need it.
         host_entry:
           description: |
             The gateway's entry in the volume's list of hosts. The first host may open the log while a gateway on another one has it; the second
@@ -9257,16 +9249,10 @@ components:
         cluster_id:
           type: string
           description: ID of the cluster; empty until the server has read it from etcd.
-        cluster_created_at: {type: string, format: date-time, description: Absent from servers before 0.12.0.}
+        cluster_created_at: {type: string, format: date-time, description: When the cluster was created.}
         version:
           type: string
           description: Version of the server's program.
-        older_servers:
-          type: array
-          description: |
-            API servers that run an older release than this one, as after half an upgrade. Upgrade them soon: a server of 0.1.0 lets log commands
-            destroy volumes, and a server older than 0.4.0 prevents clones.
-          items: {type: string}
         managed:
           type: boolean
           description: Whether `graven cluster` manages the hosts.
@@ -9359,7 +9345,7 @@ components:
           type: object
           x-go-type-name: HostCounts
           x-omitzero: false
-          description: A daemon's host is its label `host`, or else its ID. This and the next five fields are absent from servers of older releases.
+          description: A daemon's host is its label `host`, or else its ID.
           required: [total, down]
           properties:
             total: {type: integer, minimum: 0}

@@ -1671,7 +1671,7 @@ type AnnounceGatewayRequest struct {
 	// Example: 10.0.0.1:7100
 	Address string `json:"address,omitempty,omitzero"`
 
-	// ClientLevel Which volumes the caller can maintain. Level 1 knows three copies, and parts. Level 2 knows volumes of format 3, and level 3 compression.
+	// ClientLevel Graven's agents, gateways and commands send 3. The server refuses those that are older than 0.12.0, which send less (400).
 	ClientLevel ClientLevel `json:"client_level,omitempty,omitzero"`
 
 	// Ending The gateway is stopping while it has clients, which wait for the next gateway on this host.
@@ -1823,7 +1823,7 @@ type ChangeCopiesRequest struct {
 	// certificate, the grant names no key, and only daemons that serve without TLS accept it.
 	ClientKey ClientKey `json:"client_key,omitempty,omitzero"`
 
-	// ClientLevel Which volumes the caller can maintain. Level 1 knows three copies, and parts. Level 2 knows volumes of format 3, and level 3 compression.
+	// ClientLevel Graven's agents, gateways and commands send 3. The server refuses those that are older than 0.12.0, which send less (400).
 	ClientLevel ClientLevel `json:"client_level,omitempty,omitzero"`
 
 	// Complete Copies that lack nothing.
@@ -2020,7 +2020,7 @@ type ClientConnection struct {
 // certificate, the grant names no key, and only daemons that serve without TLS accept it.
 type ClientKey = string
 
-// ClientLevel Which volumes the caller can maintain. Level 1 knows three copies, and parts. Level 2 knows volumes of format 3, and level 3 compression.
+// ClientLevel Graven's agents, gateways and commands send 3. The server refuses those that are older than 0.12.0, which send less (400).
 type ClientLevel = int32
 
 // ClientState A `writer` uses the disk. A `joining` client is the target of a live migration; with its first write, the source is `replaced`.
@@ -2134,7 +2134,7 @@ type CopyAudit struct {
 	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
 	CopyID UUID `json:"copy_id"`
 
-	// LastSegment The volume's newest registered segment; absent if its gateway is of an older release.
+	// LastSegment The volume's newest registered segment; a stored report may lack it.
 	LastSegment string `json:"last_segment,omitempty,omitzero"`
 
 	// Prune The deleted volume has no other clones, so the daemon removes the objects that these don't need.
@@ -2191,7 +2191,7 @@ type CopySet struct {
 	// Retired Only for a deleted volume. Clones that are being deleted are left out.
 	Retired *RetiredVolume `json:"retired,omitempty"`
 
-	// WantedCopies How many copies the volume shall have on the cluster's own disks. Servers before 0.9.0 leave it out.
+	// WantedCopies How many copies the volume shall have on the cluster's own disks.
 	WantedCopies int32 `json:"wanted_copies,omitempty,omitzero"`
 }
 
@@ -2235,7 +2235,7 @@ type CreateVolumeRequest struct {
 	// Adopt A volume whose objects are in a store, and that the cluster does not know. It can't be combined with `from`.
 	Adopt *Adoption `json:"adopt,omitempty"`
 
-	// BlockSizeBytes If absent, a clone has that of its origin. Another volume has 512, or 4096 while servers of an older release run.
+	// BlockSizeBytes If absent, a clone has that of its origin. Another volume has 512.
 	BlockSizeBytes BlockSize `json:"block_size_bytes,omitempty,omitzero"`
 
 	// Claim The Kubernetes claim of the volume, as `NAMESPACE/NAME:USE`. `USE` is the file system, `block`, or `block-many` for a
@@ -3229,7 +3229,7 @@ type Job struct {
 	// OwnerPID The `pid` of the owner's claim.
 	OwnerPID int32 `json:"owner_pid,omitempty,omitzero"`
 
-	// OwnerRole What `owner` is, `gateway`, `agent` or `command`. Absent if a server before 0.10.0 has changed the job.
+	// OwnerRole What `owner` is, `gateway`, `agent` or `command`. The stored record of a job may lack it.
 	OwnerRole string `json:"owner_role,omitempty,omitzero"`
 
 	// Policy A policy for snapshots and backups. Its snapshots are called `auto:POLICY:TIME`.
@@ -3390,7 +3390,7 @@ type JobRequest struct {
 	// Backup The backup to restore, as `VOLUME` for the newest or as `VOLUME@SNAPSHOT`.
 	Backup string `json:"backup,omitempty,omitzero"`
 
-	// BlockSizeBytes If absent, a clone has that of its origin. Another volume has 512, or 4096 while servers of an older release run.
+	// BlockSizeBytes If absent, a clone has that of its origin. Another volume has 512.
 	BlockSizeBytes BlockSize `json:"block_size_bytes,omitempty,omitzero"`
 
 	// ByCaller The caller claims the job at once, so agents and gateways leave the job alone for 10 seconds.
@@ -3431,7 +3431,7 @@ type JobRequest struct {
 	// Force Promote without the last writes of the other site, which is lost.
 	Force bool `json:"force,omitempty,omitzero"`
 
-	// FormatVersion The format that the volume gets at least; 2 if absent. Format 3 is for volumes on store disks, and releases before 0.10.0 can't open it.
+	// FormatVersion The format that the volume gets at least; 2 if absent. Format 3 is for volumes on store disks.
 	FormatVersion int32 `json:"format_version,omitempty,omitzero"`
 
 	// From A snapshot of a volume, each by its ID or name.
@@ -3817,7 +3817,7 @@ type ListHostRequest struct {
 	// another host uses the volume.
 	Action HostAction `json:"action"`
 
-	// ClientLevel Which volumes the caller can maintain. Level 1 knows three copies, and parts. Level 2 knows volumes of format 3, and level 3 compression.
+	// ClientLevel Graven's agents, gateways and commands send 3. The server refuses those that are older than 0.12.0, which send less (400).
 	ClientLevel ClientLevel `json:"client_level,omitempty,omitzero"`
 
 	// EntryID A new random ID for the entry. A request that is repeated with it changes nothing.
@@ -4154,11 +4154,10 @@ type OpenLogRequest struct {
 	// certificate, the grant names no key, and only daemons that serve without TLS accept it.
 	ClientKey ClientKey `json:"client_key,omitempty,omitzero"`
 
-	// ClientLevel Which volumes the caller can maintain. Level 1 knows three copies, and parts. Level 2 knows volumes of format 3, and level 3 compression.
+	// ClientLevel Graven's agents, gateways and commands send 3. The server refuses those that are older than 0.12.0, which send less (400).
 	ClientLevel ClientLevel `json:"client_level,omitempty,omitzero"`
 
-	// Clone Set with `volume` by a gateway that knows that the volume is a clone. Without it, the log of a clone is not opened (400): a gateway
-	// of an older release would serve an empty disk.
+	// Clone Set with `volume` by a gateway that knows that the volume is a clone. Servers of 0.12.0 open the log of a clone only with it.
 	Clone bool `json:"clone,omitempty,omitzero"`
 
 	// Holder Set with `host_entry` to the name that the gateways on this socket share. It becomes the holder of the volume's tenure.
@@ -4168,8 +4167,7 @@ type OpenLogRequest struct {
 	// only with `writes`. Without an entry, a gateway is refused if a command has put the volume on another host.
 	HostEntry UUID `json:"host_entry,omitempty,omitzero"`
 
-	// KeepsClones Set with `volume` by a writer that reports `deleting` before it deletes a snapshot. Without it, a writer named `volume command` is
-	// refused (409) while a clone waits for a snapshot of the volume.
+	// KeepsClones Set with `volume` by a writer that reports `deleting` before it deletes a snapshot. Only servers of 0.12.0 need it.
 	KeepsClones bool `json:"keeps_clones,omitempty,omitzero"`
 
 	// LeaseTTLSeconds Requested lease, in seconds. The server refuses one that is too short for it (`ttl-too-short`).
@@ -4548,9 +4546,8 @@ type PlacementRules struct {
 	Transport Transport `json:"transport,omitempty,omitzero"`
 }
 
-// Plaintext Whether an encrypted volume or its snapshots have blocks of a plain origin, which a `flatten` encrypts. It is `unknown` for a
-// volume of 0.10.0, and for an adopted volume, until a later release has opened the volume. Absent for a plain volume, and from
-// servers before 0.11.0.
+// Plaintext Whether an encrypted volume or its snapshots have blocks of a plain origin, which a `flatten` encrypts. It is `unknown` for an
+// adopted volume, and for one whose stored record lacks the fact, until the volume is opened. Absent for a plain volume.
 type Plaintext string
 
 // Policy A policy for snapshots and backups. Its snapshots are called `auto:POLICY:TIME`.
@@ -5061,9 +5058,8 @@ type RecordVolumeKeysRequest struct {
 	// Example: 9f86d081884c7d65
 	Nonce Nonce `json:"nonce"`
 
-	// Plaintext Whether an encrypted volume or its snapshots have blocks of a plain origin, which a `flatten` encrypts. It is `unknown` for a
-	// volume of 0.10.0, and for an adopted volume, until a later release has opened the volume. Absent for a plain volume, and from
-	// servers before 0.11.0.
+	// Plaintext Whether an encrypted volume or its snapshots have blocks of a plain origin, which a `flatten` encrypts. It is `unknown` for an
+	// adopted volume, and for one whose stored record lacks the fact, until the volume is opened. Absent for a plain volume.
 	Plaintext Plaintext `json:"plaintext,omitempty,omitzero"`
 
 	// WriterID ID that the server gives a writer when it opens the log.
@@ -5169,7 +5165,9 @@ type RegisterRequest struct {
 	// Transports The protocols by which writers and readers can reach the pool; only `tcp` if absent.
 	Transports []Transport `json:"transports,omitempty,omitzero"`
 
-	// Version Version of the daemon's program.
+	// Version Version of the daemon's program. A Go client that reports the version of a Graven agent before 0.12.0, such as `0.11.0`, is
+	// refused (400). Give your own daemon's version a prefix, such as `v`.
+	//
 	//
 	// Example: v0.1.0
 	Version string `json:"version,omitempty,omitzero"`
@@ -5442,16 +5440,16 @@ type ReportStoreRequest struct {
 	// Example: 10.0.0.1:7072
 	Address string `json:"address"`
 
-	// Audits The daemon audits copies when an answer asks for it. Daemons of older releases don't.
+	// Audits The daemon audits copies when an answer asks for it.
 	Audits bool `json:"audits,omitempty,omitzero"`
 
-	// ClientLevel Which volumes the caller can maintain. Level 1 knows three copies, and parts. Level 2 knows volumes of format 3, and level 3 compression.
+	// ClientLevel Graven's agents, gateways and commands send 3. The server refuses those that are older than 0.12.0, which send less (400).
 	ClientLevel ClientLevel `json:"client_level,omitempty,omitzero"`
 
 	// Copies All copies on the disk.
 	Copies []StoredCopy `json:"copies"`
 
-	// Describes The daemon stores descriptions when an answer asks for it. Daemons of older releases don't.
+	// Describes The daemon stores descriptions when an answer asks for it.
 	Describes bool `json:"describes,omitempty,omitzero"`
 
 	// Dir Its folder on the daemon's host. A gateway there reads from the folder.
@@ -5525,14 +5523,14 @@ type ReportVolumeRequest struct {
 	// Example: 3
 	Epoch Epoch `json:"epoch"`
 
-	// FormatVersion The format of the volume in its store. A volume of format 1 can be served by release 0.2.0, and garbage collection deletes only its
+	// FormatVersion The format of the volume in its store. In a volume of format 1, garbage collection deletes only the
 	// objects without live blocks; `graven volume upgrade` changes that.
 	FormatVersion int32 `json:"format_version,omitempty,omitzero"`
 
 	// FreeingBytes The part of `stored_bytes` that the disk no longer needs and that is about to be deleted, as far as is known.
 	FreeingBytes int64 `json:"freeing_bytes,omitempty,omitzero"`
 
-	// GarbageBytes The part of `stored_bytes` that is deleted if a store disk of the volume is more than 70% full; an estimate. Gateways before 0.11.0 don't report it.
+	// GarbageBytes The part of `stored_bytes` that is deleted if a store disk of the volume is more than 70% full; an estimate.
 	GarbageBytes int64 `json:"garbage_bytes,omitempty,omitzero"`
 
 	// LastSegment Names the newest segment in the store; its number is 0 before the first. With the checkpoint, it tells daemons what a complete copy must have.
@@ -6063,7 +6061,7 @@ type Status struct {
 	// Caller The client of this request. A server without identities takes every client for an admin without a name.
 	Caller *Caller `json:"caller,omitempty"`
 
-	// ClusterCreatedAt Absent from servers before 0.12.0.
+	// ClusterCreatedAt When the cluster was created.
 	ClusterCreatedAt time.Time `json:"cluster_created_at,omitempty,omitzero"`
 
 	// ClusterID ID of the cluster; empty until the server has read it from etcd.
@@ -6073,7 +6071,7 @@ type Status struct {
 	// Etcd Absent if etcd runs inside the server, as in `graven dev`. This and the next two fields are absent from servers before 0.9.0.
 	Etcd *EtcdStatus `json:"etcd,omitempty"`
 
-	// Hosts A daemon's host is its label `host`, or else its ID. This and the next five fields are absent from servers of older releases.
+	// Hosts A daemon's host is its label `host`, or else its ID.
 	Hosts *HostCounts `json:"hosts,omitempty"`
 
 	// InMaintenance The daemons that are in maintenance, by ID; at most 256. Absent if there are none.
@@ -6090,12 +6088,8 @@ type Status struct {
 	Maintenance *Maintenance `json:"maintenance,omitempty"`
 
 	// Managed Whether `graven cluster` manages the hosts.
-	Managed bool `json:"managed,omitempty,omitzero"`
-
-	// OlderServers API servers that run an older release than this one, as after half an upgrade. Upgrade them soon: a server of 0.1.0 lets log commands
-	// destroy volumes, and a server older than 0.4.0 prevents clones.
-	OlderServers []string       `json:"older_servers,omitempty,omitzero"`
-	Operators    OperatorCounts `json:"operators"`
+	Managed   bool           `json:"managed,omitempty,omitzero"`
+	Operators OperatorCounts `json:"operators"`
 
 	// Ready Whether `/readyz` answers 200.
 	Ready bool `json:"ready"`
@@ -6163,7 +6157,7 @@ type EtcdStatus struct {
 	Tolerates int `json:"tolerates"`
 }
 
-// HostCounts A daemon's host is its label `host`, or else its ID. This and the next five fields are absent from servers of older releases.
+// HostCounts A daemon's host is its label `host`, or else its ID.
 type HostCounts struct {
 	// Down Hosts whose daemons are all down.
 	Down  int `json:"down"`
@@ -6278,14 +6272,14 @@ type StoreTasks struct {
 	// Describe Copies whose description is missing or out of date. The daemon stores the text beside the copy's objects.
 	Describe []CopyDescription `json:"describe,omitempty,omitzero"`
 
-	// MaxFillPercent Up to which fill rebuilds, moves and jobs may write to the disk. Servers before 0.10.0 leave it out.
+	// MaxFillPercent Up to which fill rebuilds, moves and jobs may write to the disk.
 	MaxFillPercent int32 `json:"max_fill_percent,omitempty,omitzero"`
 
 	// Remove Copies that are no longer needed. The daemon removes them with all their objects.
 	Remove             []UUID  `json:"remove"`
 	ReportEverySeconds float64 `json:"report_every_seconds"`
 
-	// SeveralDisks All API servers know several disks for a daemon. Until then, it reports only one.
+	// SeveralDisks Always true. An agent of 0.12.0 reports only one disk without it.
 	SeveralDisks bool `json:"several_disks,omitempty,omitzero"`
 
 	// Tend Idle volumes whose copies need repair. The daemon keeps each volume open until its copies are complete, and yields to any client. A volume
@@ -6591,9 +6585,7 @@ type VerdictState string
 // Volume defines model for Volume.
 type Volume struct {
 	// Adopting Its adoption is not finished, so no gateway can serve it. `graven volume adopt` finishes it.
-	Adopting bool `json:"adopting,omitempty,omitzero"`
-
-	// BlockSizeBytes Absent from servers of older releases.
+	Adopting       bool      `json:"adopting,omitempty,omitzero"`
 	BlockSizeBytes BlockSize `json:"block_size_bytes,omitempty,omitzero"`
 
 	// Clients The machines that use a published volume, or are refused.
@@ -6641,8 +6633,8 @@ type Volume struct {
 	// and on daemons with the volume's labels. Absent for other stores, for a volume that was never opened, and from servers before 0.10.0.
 	IndependentCopies *int32 `json:"independent_copies,omitempty"`
 
-	// InitialFormat The format in which the volume's first gateway makes the disk; `format_version` in the report says what it has now. Absent
-	// from servers of older releases, for 1. It becomes 3 when the first gateway or an upgrade gives the volume that format.
+	// InitialFormat The format in which the volume's first gateway makes the disk; `format_version` in the report says what it has now.
+	// It becomes 3 when the first gateway or an upgrade gives the volume that format.
 	InitialFormat int32 `json:"initial_format,omitempty,omitzero"`
 
 	// Limits Limits on all of a volume's clients together. An absent member is no limit.
@@ -6691,10 +6683,10 @@ type Volume struct {
 	// Example: 10737418240
 	SizeBytes VolumeSize `json:"size_bytes"`
 
-	// SnapshotCount How many snapshots the volume has; absent if it has none, and from servers of older releases.
+	// SnapshotCount How many snapshots the volume has; absent if it has none.
 	SnapshotCount int32 `json:"snapshot_count,omitempty,omitzero"`
 
-	// Spec The volume's present `VolumeSpec`. Servers before 0.11.0 leave it out.
+	// Spec The volume's present `VolumeSpec`.
 	Spec  VolumeSpec  `json:"spec,omitempty,omitzero"`
 	State VolumeState `json:"state"`
 
@@ -6713,7 +6705,7 @@ type Volume struct {
 	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
 	VolumeID UUID `json:"volume_id"`
 
-	// WantedCopies How many copies the volume shall have on the cluster's own disks. Servers before 0.9.0 leave it out.
+	// WantedCopies How many copies the volume shall have on the cluster's own disks.
 	WantedCopies int32 `json:"wanted_copies,omitempty,omitzero"`
 }
 
@@ -6797,7 +6789,6 @@ type VolumeCopy struct {
 	CopyID UUID `json:"copy_id"`
 
 	// Counts Whether the copy counts towards `wanted_copies`: it is complete and available, lacks no object, and is not misplaced.
-	// Servers older than 0.10.0 omit it.
 	Counts *bool `json:"counts,omitempty"`
 
 	// DaemonID An ID or name.
@@ -7013,14 +7004,14 @@ type VolumeReport struct {
 	// be read, or why the volume can't be opened.
 	Damage string `json:"damage,omitempty,omitzero"`
 
-	// FormatVersion The format of the volume in its store. A volume of format 1 can be served by release 0.2.0, and garbage collection deletes only its
+	// FormatVersion The format of the volume in its store. In a volume of format 1, garbage collection deletes only the
 	// objects without live blocks; `graven volume upgrade` changes that.
 	FormatVersion int32 `json:"format_version,omitempty,omitzero"`
 
 	// FreeingBytes The part of `stored_bytes` that the disk no longer needs and that is about to be deleted, as far as is known.
 	FreeingBytes int64 `json:"freeing_bytes,omitempty,omitzero"`
 
-	// GarbageBytes The part of `stored_bytes` that is deleted if a store disk of the volume is more than 70% full; an estimate. Gateways before 0.11.0 don't report it.
+	// GarbageBytes The part of `stored_bytes` that is deleted if a store disk of the volume is more than 70% full; an estimate.
 	GarbageBytes int64 `json:"garbage_bytes,omitempty,omitzero"`
 
 	// LastSegment Names the newest segment in the store; its number is 0 before the first. With the checkpoint, it tells daemons what a complete copy must have.
@@ -7068,7 +7059,7 @@ type VolumeSpec struct {
 	// AckQuorum How many replicas must persist a write before it is acknowledged: at least a majority (the default), at most all.
 	AckQuorum int32 `json:"ack_quorum,omitempty,omitzero"`
 
-	// BlockSizeBytes If absent, a clone has that of its origin. Another volume has 512, or 4096 while servers of an older release run.
+	// BlockSizeBytes If absent, a clone has that of its origin. Another volume has 512.
 	BlockSizeBytes BlockSize `json:"block_size_bytes,omitempty,omitzero"`
 
 	// Claim The Kubernetes claim of the volume, as `NAMESPACE/NAME:USE`. `USE` is the file system, `block`, or `block-many` for a
@@ -7165,7 +7156,7 @@ type Writer struct {
 	Epoch Epoch  `json:"epoch"`
 	Host  string `json:"host"`
 
-	// Identity Name in the certificate or token with which it opened the log; absent without one, and if a server before 0.10.0 has recorded it.
+	// Identity Name in the certificate or token with which it opened the log; absent without one.
 	Identity string `json:"identity,omitempty,omitzero"`
 	Name     string `json:"name,omitempty,omitzero"`
 	PID      int32  `json:"pid"`
@@ -7173,7 +7164,7 @@ type Writer struct {
 	// Recovering The writer is an agent that recovers the log.
 	Recovering bool `json:"recovering"`
 
-	// Role The `role` with which it opened the log; absent without one, and if a server before 0.10.0 has recorded it.
+	// Role The `role` with which it opened the log; absent without one.
 	Role  string    `json:"role,omitempty,omitzero"`
 	Since time.Time `json:"since"`
 

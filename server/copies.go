@@ -44,7 +44,7 @@ func (s *Server) ReportStore(
 	}
 	return api.ReportStore200JSONResponse{
 		Remove: convert[string](got.Remove), Tend: convert[string](got.Tend), Test: test, Audit: audit, ReportEverySeconds: got.ReportEvery.Seconds(),
-		Describe: s.toDescribe(b), SeveralDisks: got.SeveralDisks, MaxFillPercent: int32(got.MaxFillPercent),
+		Describe: s.toDescribe(b), SeveralDisks: true, MaxFillPercent: int32(got.MaxFillPercent),
 	}, nil
 }
 
@@ -56,7 +56,7 @@ func (s *Server) ChangeCopies(
 	got, err := s.store.ChangeCopies(ctx, r.Volume, store.ChangeCopiesRequest{
 		Writer: store.WriterRef{WriterID: b.WriterID, Epoch: uint64(b.Epoch), Nonce: b.Nonce, ClientKey: clientKey(ctx, b.ClientKey)},
 		Number: b.Number, Adopt: b.Adopt, Incomplete: b.Incomplete, Complete: b.Complete, Remove: b.Remove, Add: b.Add, Unlisted: b.Unlisted,
-		ClientLevel: int(b.ClientLevel), Part: b.Part, Create: b.Create, FullDisks: b.FullDisks, Abandon: b.Abandon, Parts: b.Parts, Discover: b.Discover,
+		Part: b.Part, Create: b.Create, FullDisks: b.FullDisks, Abandon: b.Abandon, Parts: b.Parts, Discover: b.Discover,
 	})
 	if err != nil {
 		return nil, err

@@ -123,7 +123,7 @@ func copyRemedy(w *store.WeakCopies, t *copyTally) string {
 		}
 		return t.revival("start the other agent again") + ", or make room for another copy: " + w.NoDisk
 	case w.Wanted > 2 && len(w.Copies) < w.Wanted:
-		return "its gateway, or an agent of 0.9.0 or later with a copy, adds another one"
+		return "its gateway, or an agent with a copy, adds another one"
 	case t.failed && !t.down:
 		return "its gateway adds another one if the disk stays unavailable"
 	}

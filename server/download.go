@@ -258,7 +258,7 @@ func (s *Server) noOwner(t store.Transfer) error {
 		return contentErrorf(openapi.ProblemStoreUnreachable,
 			"no agent with the target %s was free within %v: retry later", t.Target, s.o.GatewayTimeout)
 	}
-	remedy := s.agentRemedy(t.VolumeID, "", "start an agent of release 0.9.0 or later that has a copy of the volume")
+	remedy := s.agentRemedy(t.VolumeID, "", "start an agent that has a copy of the volume")
 	return contentErrorf(openapi.ProblemStoreUnreachable,
 		"no agent or gateway has taken the download within %v: %s, or serve the volume; if many downloads run, retry later", s.o.GatewayTimeout, remedy)
 }

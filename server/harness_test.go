@@ -268,6 +268,7 @@ func (c *cluster) try(method, path, body string, headers ...string) (answer, err
 	if err != nil {
 		return answer{}, err
 	}
+	r.Header.Set("User-Agent", "curl/8")
 	if body != "" {
 		r.Header.Set("Content-Type", "application/json")
 	}

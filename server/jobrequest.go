@@ -97,8 +97,7 @@ func (s *Server) jobRequest(b openapi.JobRequest) (store.CreateJobRequest, error
 	return store.CreateJobRequest{
 		Kind: string(b.Kind), Volumes: volumes, Creates: creates, From: snapshotOf(b.From), Snapshot: b.Snapshot, SizeBytes: b.SizeBytes,
 		WithSnapshots: b.WithSnapshots, Store: b.Store, Deadline: deadline, ByCaller: b.ByCaller,
-		Request: encoded(b), RequestHash: hash, Target: b.Target, HasNewMembers: hasNewMembers(b),
-		Yields: b.Unhurried, Compresses: deref(b.Compress),
+		Request: encoded(b), RequestHash: hash, Target: b.Target, Yields: b.Unhurried,
 	}, checkStoreURL(b.Store)
 }
 

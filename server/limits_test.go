@@ -36,7 +36,7 @@ func (c *cluster) exports(lines ...string) {
 // serves opens a new volume as a gateway on a host. It returns the beginning of that gateway's requests.
 func (c *cluster) serves(name, host string) (renewals, ref string) {
 	log := c.createVolume(name).Log.LogID
-	opened := c.open(log, `{"writer":{"name":"volume serve","host":"`+host+`","pid":1},"volume":true,"client_level":2,`+
+	opened := c.open(log, `{"writer":{"name":"volume serve","host":"`+host+`","pid":1},"volume":true,"client_level":3,`+
 		`"lease_ttl_seconds":600}`)
 	return "/v1/logs/" + log + "/renew", strings.TrimSuffix(writerRef(opened), "}")
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // A request may have options as text. Its handler replaces them with members first. So hashes, jobs and the owners of
-// jobs, which may be of an older release, see only members.
+// jobs see only members.
 
 func (s *Server) readJobOptions(b *openapi.JobRequest) error {
 	texts := b.Options

@@ -249,7 +249,7 @@ func typeOf(err error) openapi.ProblemType {
 		{store.ErrKeyInUse, openapi.ProblemKeyInUse},
 		{store.ErrLogInUse, openapi.ProblemLogInUse},
 		{store.ErrVolumeLog, openapi.ProblemLogOfVolume},
-		{store.ErrOlderServers, openapi.ProblemConflict},
+		{store.ErrNotUpgraded, openapi.ProblemConflict},
 		{store.ErrNotServed, openapi.ProblemNotServed},
 		{store.ErrOtherHost, openapi.ProblemOtherHost},
 		{store.ErrGatewaySilent, openapi.ProblemGatewaySilent},

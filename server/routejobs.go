@@ -41,7 +41,7 @@ func preferenceOf(h http.Header) preference {
 
 // isStepOf12 reports whether a program of 0.12.0 asks for a step, as it may during an upgrade. It names no User-Agent.
 func isStepOf12(h http.Header, prefer string) bool {
-	return strings.Contains(prefer, apicall.PreferStep) && strings.HasPrefix(h.Get("User-Agent"), "Go-http-client/")
+	return strings.Contains(prefer, apicall.PreferStep) && isFromGo(h)
 }
 
 type preferenceKey struct{}
@@ -63,7 +63,7 @@ func (s *Server) withJobs(next http.HandlerFunc) http.HandlerFunc {
 	}
 }
 
-// withPreference passes the headers to an operation whose released signature lacks them.
+// withPreference passes the headers to an operation through its context.
 func withPreference(next http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		next(w, r.WithContext(context.WithValue(r.Context(), preferenceKey{}, preferenceOf(r.Header))))

@@ -160,7 +160,7 @@ func (s *Server) newRouter() *chi.Mux {
 // operations returns the server's methods wrapped in the generated decoders.
 func (s *Server) operations() *api.ServerInterfaceWrapper {
 	return &api.ServerInterfaceWrapper{
-		Handler: api.NewStrictHandlerWithOptions(s, []api.StrictMiddlewareFunc{keepAuditAttrs},
+		Handler: api.NewStrictHandlerWithOptions(s, []api.StrictMiddlewareFunc{s.gate, keepAuditAttrs},
 			api.StrictHTTPServerOptions{
 				RequestErrorHandlerFunc:  s.failDecode,
 				ResponseErrorHandlerFunc: s.acceptOrFail,

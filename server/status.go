@@ -33,7 +33,7 @@ func (s *Server) GetStatus(ctx context.Context, _ api.GetStatusRequestObject) (a
 	view, now := s.store.View(), time.Now()
 	all := s.survey(now)
 	body := openapi.Status{
-		ClusterID: s.store.ClusterID(), Version: s.o.Version, OlderServers: view.OlderServers(), Ready: all.ready,
+		ClusterID: s.store.ClusterID(), Version: s.o.Version, Ready: all.ready,
 		Caller: callerOf(identity.From(ctx)), Managed: all.managed,
 		View: openapi.ViewStatus{Revision: all.generation.encode(all.revision), LagSeconds: lagSeconds(view.Lag())},
 		Daemons: openapi.DaemonCounts{

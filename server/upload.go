@@ -229,7 +229,7 @@ func (s *Server) connectImporter(ctx context.Context, made *store.Job) (*transfe
 	}
 	remedy := "all agents that reach the store are busy: retry later"
 	if now, _ := s.store.View().Job(made.JobID); now.NeedsOwner {
-		remedy = s.agentRemedy(made.Volumes[0].VolumeID, job(made).Request.Store, "start an agent of release 0.9.0 or later")
+		remedy = s.agentRemedy(made.Volumes[0].VolumeID, job(made).Request.Store, "start an agent")
 	}
 	return nil, contentErrorf(openapi.ProblemStoreUnreachable, "no agent has taken the upload, and nothing was changed; %s", remedy)
 }

@@ -56,7 +56,7 @@ func (s *Server) CreateVolume(
 // recordVolume creates a volume's records and its log. The first gateway makes the disk.
 func (s *Server) recordVolume(ctx context.Context, b openapi.CreateVolumeRequest, key string) (*store.Volume, error) {
 	hashed := b
-	hashed.LogCapacityBytes = cmp.Or(b.LogCapacityBytes, defaultVolumeLog) // as in earlier releases
+	hashed.LogCapacityBytes = cmp.Or(b.LogCapacityBytes, defaultVolumeLog) // the predecessor's servers must compute the same hash
 	hash, err := hashOf(hashed)
 	if err != nil {
 		return nil, err

@@ -32,9 +32,6 @@ func (s *Server) GetVolumeHosts(
 
 // ListHost implements api.StrictServerInterface.
 func (s *Server) ListHost(ctx context.Context, r api.ListHostRequestObject) (api.ListHostResponseObject, error) {
-	if err := s.store.View().CheckClientLevel(r.Volume, int(r.Body.ClientLevel)); err != nil {
-		return nil, err
-	}
 	b := r.Body
 	h, err := s.store.ListHost(ctx, r.Volume, store.ListHostRequest{
 		Action: store.HostAction(b.Action), EntryID: b.EntryID, Host: b.Host, Pin: b.Pin, Wanted: b.Wanted, Replaces: b.Replaces,
@@ -59,9 +56,6 @@ func (s *Server) ReleaseHost(
 func (s *Server) AnnounceGateway(
 	ctx context.Context, r api.AnnounceGatewayRequestObject,
 ) (api.AnnounceGatewayResponseObject, error) {
-	if err := s.store.View().CheckClientLevel(r.Volume, int(r.Body.ClientLevel)); err != nil && !r.Body.Ending {
-		return nil, err
-	}
 	if err := s.store.AnnounceGateway(ctx, r.Volume, r.EntryID, store.HostGateway{Address: r.Body.Address, Key: r.Body.Key}, r.Body.Ending); err != nil {
 		return nil, err
 	}

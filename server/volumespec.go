@@ -126,7 +126,7 @@ func (s *Server) recordInheriting(
 	ctx context.Context, b openapi.CreateVolumeRequest, key, hash string,
 ) (v *store.Volume, err error) {
 	job, _ := ctx.Value(jobKey{}).(openapi.JobRequest)
-	own := spec.Or(spec.Of(&b), spec.Since11(spec.Of(&job))) // an older owner of the job leaves these out
+	own := spec.Or(spec.Of(&b), bindingOptions(spec.Of(&job)))
 	inherited := spec.Inheritable(deref(b.Inherited), own)
 	inherited.Policies = slices.DeleteFunc(inherited.Policies, func(name string) bool {
 		p, exists := s.policyNamed(name)
@@ -158,8 +158,6 @@ func suspectsOf(err error) []string {
 		return []string{"capacity", "transport", "media", "label", "ack", "failure-domain", "copies", "replicas"}
 	case errors.Is(err, store.ErrQuotaExceeded), errors.Is(err, store.ErrForeignLog):
 		return []string{"capacity", "group", "owner"}
-	case errors.Is(err, store.ErrOlderServers):
-		return []string{"compress", "lock-limits", "iops", "bandwidth", "together", "policy", "copies"}
 	case isInvalid:
 		for _, o := range spec.Options() {
 			if o.Member == field.Field {
@@ -170,11 +168,10 @@ func suspectsOf(err error) []string {
 	return nil
 }
 
-// hasNewMembers reports whether a server of 0.10.0 would drop a part of a job's specification.
-func hasNewMembers(b openapi.JobRequest) bool {
-	if b.Kind == openapi.JobRestore {
-		b.Policies = nil
-	}
-	return len(spec.Names(spec.Since11(spec.Of(&b))))+len(b.Without) > 0 || b.SkipDamage ||
-		b.Kind == openapi.JobRestoreInPlace
+// bindingOptions returns the options of a job that its volume gets even if the job's owner leaves them out.
+func bindingOptions(s spec.Spec) spec.Spec {
+	s.Placement = openapi.PlacementRules{}
+	s.BlockSizeBytes, s.Copies, s.MinCopies, s.Replicas, s.AckQuorum, s.LogCapacityBytes = 0, 0, 0, 0, 0, 0
+	s.Encrypt, s.MasterKey = nil, ""
+	return s
 }

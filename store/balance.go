@@ -63,7 +63,7 @@ func (l *leader) rebalance(ctx context.Context, repairs *planner.Plan) {
 func (b *balancer) plan(t *tables, repairing bool, now planner.Duration) (ofCopies, replicas []balance.Move) {
 	percent, limits := cmp.Or(t.Planner.Limits.MaxImbalancePercent, DefaultImbalancePercent),
 		view.PlannerLimits(&t.Planner.Limits, 0)
-	halted := t.Planner.Paused || t.Liveness.Brake(limits) != "" || len(t.ServersBelow(view.SpreadLevel)) > 0
+	halted := t.Planner.Paused || t.Liveness.Brake(limits) != ""
 	if halted {
 		b.wrong = copies.Misplacements{}
 	} else {

@@ -56,7 +56,6 @@ func TestWhatTheBalancerMoves(t *testing.T) {
 		"all is well":      {func(*tables) {}, "a0", "a0"},
 		"paused":           {func(t *tables) { t.Planner.Paused = true }, "", ""},
 		"a wide tolerance": {func(t *tables) { t.Planner.Limits.MaxImbalancePercent = 30 }, "", ""},
-		"an older server":  {func(t *tables) { t.Candidates["old"] = view.Candidate{Name: "old"} }, "", ""},
 		"a host is down":   {func(t *tables) { t.Daemons["b"].Live = nil }, "", ""},
 		"a drained target": {func(t *tables) { t.Daemons["c"].Rec.Draining = true }, "", ""},
 		"weight 0":         {func(t *tables) { t.copies.Disks["c"].Rec.ZeroWeight = true }, "", "a0"},

@@ -11,7 +11,7 @@ import (
 // daemon. If to is "", MoveCopy chooses the target. If that move runs already, MoveCopy returns its task.
 //
 // Errors: ErrInvalid; ErrNotFound; ErrConflict if the volume's copies are not all healthy, or the target is unsuitable;
-// NoDiskError; ErrOlderServers; ErrUnavailable.
+// NoDiskError; ErrUnavailable.
 func (s *Store) MoveCopy(ctx context.Context, idOrName, from, to string) (*Operator, error) {
 	return s.copies.MoveCopy(ctx, idOrName, from, to)
 }
@@ -76,12 +76,6 @@ func (s *Store) ChangeCopies(ctx context.Context, idOrName string, r ChangeCopie
 // ChangeCopiesRequest changes a volume's copies on behalf of its gateway.
 type ChangeCopiesRequest = copies.ChangeCopiesRequest
 
-// CheckClientLevel returns ErrInvalid if a client of this level can't open the volume. Such a client must neither evict
-// the volume's host, nor become the target of a live migration.
-func (v *View) CheckClientLevel(idOrName string, level int) error {
-	return v.copies.CheckClientLevel(idOrName, level)
-}
-
 // NoDiskError says why copies of a volume can't be placed.
 type NoDiskError = copies.NoDiskError
 
@@ -101,8 +95,7 @@ type CopyPolicy = copies.CopyPolicy
 
 // SetCopyPolicy changes these settings. The volume's gateway, or an agent, then adds or removes a copy.
 //
-// Errors: ErrInvalid; ErrNotFound; ErrForeignLog; ErrOlderServers; NoDiskError; ErrConflict, also while a gateway of
-// an older release serves the volume; ErrUnavailable.
+// Errors: ErrInvalid; ErrNotFound; ErrForeignLog; NoDiskError; ErrConflict; ErrUnavailable.
 func (s *Store) SetCopyPolicy(ctx context.Context, idOrName string, p CopyPolicy) error {
 	return s.copies.SetCopyPolicy(ctx, idOrName, p)
 }

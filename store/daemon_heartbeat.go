@@ -142,7 +142,6 @@ func (s *Store) writeLive(
 	ctx context.Context, tx *txn.Txn, id string, old *view.LiveRow, next schema.LiveRecord,
 ) error {
 	key := schema.PrefixLive + id
-	next.PackEarly = len(s.view.OlderServers()) == 0 // etcd keeps each version for an hour
 	tx.If(txn.HasRevision(key, old.Mod))
 	tx.Put(key, next, clientv3.WithLease(old.Lease))
 	if fresh := subtractClaims(addressClaims(next.Addresses), addressClaims(old.Rec.Addresses)); len(fresh) > 0 {

@@ -11,7 +11,6 @@ import (
 	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
-	"github.com/gravenio/graven/store/internal/view"
 )
 
 // A daemon is in maintenance while its key exists. The key has a lease, which ends the maintenance whatever
@@ -31,16 +30,13 @@ const (
 // SetMaintenance puts a daemon into maintenance for a time from now, or ends its maintenance if the time
 // is 0. It returns the changed daemon.
 //
-// Errors: ErrInvalid; ErrNotFound; ErrOlderServers; ErrConflict; ErrUnavailable.
+// Errors: ErrInvalid; ErrNotFound; ErrConflict; ErrUnavailable.
 func (s *Store) SetMaintenance(ctx context.Context, daemonID string, lasts time.Duration) (*Daemon, error) {
 	if err := refuse.CheckID("daemon_id", daemonID); err != nil {
 		return nil, err
 	}
 	if lasts < 0 || lasts > MaxMaintenance {
 		return nil, refuse.Invalid("seconds", "must be at most 7 days, and not negative")
-	}
-	if err := s.view.core.RequireLevel(view.MaintenanceLevel); err != nil && lasts > 0 {
-		return nil, err
 	}
 	var until time.Time
 	if lasts > 0 {

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
@@ -122,16 +121,6 @@ func TestMaintenanceEndsWithItsDaemon(t *testing.T) {
 		expire(t, s, schema.PrefixLive+id)
 		check(t, s.DeleteDaemon(t.Context(), id, lost, 0), isMaintained(t, s, id, false))
 	}
-}
-
-func TestMaintenanceNeedsUpgradedServers(t *testing.T) {
-	t.Parallel()
-	e := own(t, t.TempDir())
-	s := knowingServers(t, startOwn(t, e, Options{}), 1)
-	id, _ := maintainedDaemon(t, s)
-	startOwn(t, e, Options{AllowDowngrade: true})
-	await.Until(t, "it is refused", func() bool { return errors.Is(maintain(t.Context(), s, id, time.Hour), ErrOlderServers) })
-	check(t, maintain(t.Context(), s, id, 0), isMaintained(t, s, id, false))
 }
 
 func tellingsOfMaintenance() []telling {

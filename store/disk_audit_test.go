@@ -140,7 +140,7 @@ func TestAudits(t *testing.T) {
 		want(t, "the complete copy is down, too", a.giveUp(false), ErrLastCopies)
 		want(t, "the loss is accepted", a.giveUp(true), nil)
 	})
-	t.Run("an older gateway removes no copy before the audit", func(t *testing.T) {
+	t.Run("a gateway that names no last segment removes no copy before the audit", func(t *testing.T) {
 		a := newAuditedVolume(t, s, VolumeReport{StoredBytes: 32})
 		remove := func() error {
 			r := ChangeCopiesRequest{Writer: ref(open(t, s, a.v.Log.LogID, asGateway, takeover)), Number: 1, Remove: []string{a.v.Copies[1].CopyID}}

@@ -14,7 +14,6 @@ import (
 	"github.com/gravenio/graven/store/internal/copies"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
-	"github.com/gravenio/graven/store/internal/view"
 )
 
 // crowdedDisks returns a server with an etcd of its own, and the reports of disks with so many copies each.
@@ -26,9 +25,6 @@ func crowdedDisks(t *testing.T, disks, copies int) (*Embedded, *Store, []ReportD
 		t.Fatal(err)
 	}
 	t.Cleanup(stop)
-	await.Until(t, "the server has announced itself", func() bool {
-		return s.View().Leader() != "" && s.view.core.AllHaveLevel(view.DiskChangesLevel)
-	})
 	var all []ReportDiskRequest
 	for range disks {
 		d := disk(daemon(t, s, func(r *RegisterRequest) { r.LeaseTTL = MaxLeaseTTL }))
@@ -88,22 +84,7 @@ func TestReportsStoreOnlyChanges(t *testing.T) {
 	wantReport(t, late, d)
 	stop()
 
-	// A server of 0.9.0 starts, and then takes a report.
-	old := schema.ServerRecord{Header: schema.NewHeader(), Level: view.DiskChangesLevel - 1}
-	if _, err := e.Client.Do(t.Context(), txn.Put(schema.PrefixServers+"1", old)); err != nil {
-		t.Fatal(err)
-	}
-	await.Until(t, "the older server is seen", func() bool { return !s.view.core.AllHaveLevel(view.DiskChangesLevel) })
-	if report(t, s, *d); base().UsedBytes != d.UsedBytes {
-		t.Error("an unchanged report has left the base outdated")
-	}
-	if grow(); base().UsedBytes != d.UsedBytes {
-		t.Error("the older server misses a report")
-	}
-	if _, err := e.Client.Delete(t.Context(), schema.PrefixServers+"1"); err != nil {
-		t.Fatal(err)
-	}
-	await.Until(t, "the older server has gone", func() bool { return s.view.core.AllHaveLevel(view.DiskChangesLevel) })
+	// A stored delta may belong to an earlier base.
 	grow()
 	d.Copies, d.UsedBytes = base().Copies[:50], 1
 	if _, err := e.Client.Do(t.Context(),

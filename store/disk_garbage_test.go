@@ -49,24 +49,21 @@ func TestGarbageDoesNotCrowdADisk(t *testing.T) {
 	want("garbage beyond the fill limit", true)
 }
 
-// An agent opens an idle volume with garbage while one of its disks is tight, and knows what that means.
+// An agent opens an idle volume with garbage while one of its disks is tight.
 func TestIdleVolumeIsCollectedOnATightDisk(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
-		release          string
 		stored, garbage  int64
 		served, isTended bool
 	}{
-		"tight":           {"0.11.0", 75, 10, false, true},
-		"roomy":           {"0.11.0", 65, 10, false, false},
-		"without garbage": {"0.11.0", 75, 0, false, false},
-		"served":          {"0.11.0", 75, 10, true, false},
-		"older agents":    {"0.10.0", 75, 10, false, false},
+		"tight":           {75, 10, false, true},
+		"roomy":           {65, 10, false, false},
+		"without garbage": {75, 0, false, false},
+		"served":          {75, 10, true, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			f := newFillingDisks(t, Options{})
-			f.release = c.release
 			f.add(100 << 30)
 			f.add(1000 << 30)
 			v, r := f.volume(c.stored << 30)
@@ -86,21 +83,18 @@ func TestIdleVolumeIsCollectedOnATightDisk(t *testing.T) {
 func TestSpareRoomIncludesGarbage(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
-		release        string
 		volumes        int
 		stored, excess int64 // GiB of each volume, and how much of that is garbage
 		fits           bool
 	}{
-		"data":                                   {"0.11.0", 6, 160, 0, false},
-		"garbage":                                {"0.11.0", 6, 160, 50, true},
-		"no more than a busy volume keeps":       {"0.11.0", 6, 160, 20, false},
-		"copies that a roomy disk would refuse":  {"0.11.0", 3, 320, 100, false},
-		"agents that don't collect for the room": {"0.10.0", 6, 160, 50, false},
+		"data":                                  {6, 160, 0, false},
+		"garbage":                               {6, 160, 50, true},
+		"no more than a busy volume keeps":      {6, 160, 20, false},
+		"copies that a roomy disk would refuse": {3, 320, 100, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			f := newFillingDisks(t, Options{})
-			f.release = c.release
 			for range 3 {
 				f.add(1000 << 30)
 			}

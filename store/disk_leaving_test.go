@@ -16,12 +16,10 @@ type fillingDisks struct {
 	t     *testing.T
 	s     *Store
 	disks []ReportDiskRequest
-
-	release string // of the daemons that add starts
 }
 
 func newFillingDisks(t *testing.T, o Options, gibibytes ...int64) *fillingDisks {
-	f := &fillingDisks{t: t, s: startOwn(t, own(t, t.TempDir()), o), release: "0.11.0"}
+	f := &fillingDisks{t: t, s: startOwn(t, own(t, t.TempDir()), o)}
 	for _, size := range gibibytes {
 		f.add(size << 30)
 	}
@@ -29,7 +27,7 @@ func newFillingDisks(t *testing.T, o Options, gibibytes ...int64) *fillingDisks 
 }
 
 func (f *fillingDisks) add(size int64) {
-	d := disk(daemon(f.t, f.s, func(r *RegisterRequest) { r.Version = f.release }))
+	d := disk(daemon(f.t, f.s))
 	d.SizeBytes, d.FreeBytes = size, size
 	report(f.t, f.s, d)
 	f.disks = append(f.disks, d)

@@ -46,7 +46,7 @@ func TestDisksKeepTheirNumbers(t *testing.T) {
 		t.Errorf("the sum must have the disks that work: %+v", d.Disk)
 	}
 	if rec, _ := recordIn[schema.DiskRecord](t, c.s, schema.PrefixDisks+b.DaemonID+":2"); rec.V != schema.SpreadVersion {
-		t.Errorf("an older server would read a record of version %d", rec.V)
+		t.Errorf("the record has the version %d", rec.V)
 	}
 
 	if err := c.s.ForgetDisk(t.Context(), b.DaemonID, 2); !errors.Is(err, ErrConflict) {
@@ -87,11 +87,8 @@ func TestCopyMovesWithinItsDaemon(t *testing.T) {
 	}
 	c.disks[0].FreeBytes--
 	report(t, c.s, c.disks[0])
-	if set := changed(t, c.s, c.v, add); set.NoDisk == "" {
-		t.Fatalf("an older gateway got two copies on one daemon: %+v", set.Copies)
-	}
 	set := c.change(add)
-	if len(set.Copies) != 3 || set.Copies[2].DiskID != sibling.DiskID || c.s.View().CheckClientLevel(c.v.Name, 0) == nil {
+	if len(set.Copies) != 3 || set.Copies[2].DiskID != sibling.DiskID {
 		t.Fatalf("%+v", set)
 	}
 	c.change(ChangeCopiesRequest{
@@ -101,8 +98,8 @@ func TestCopyMovesWithinItsDaemon(t *testing.T) {
 		sibling.FreeBytes--
 		report(t, c.s, sibling)
 	}
-	if !slices.Contains(c.toRemove(), old.CopyID) || c.s.View().CheckClientLevel(c.v.Name, 0) != nil {
-		t.Errorf("another disk's reports have ended the removal, or older gateways stay refused: %v", c.toRemove())
+	if !slices.Contains(c.toRemove(), old.CopyID) {
+		t.Errorf("another disk's reports have ended the removal: %v", c.toRemove())
 	}
 }
 

@@ -48,7 +48,7 @@ func (v *View) CountDisks() DiskCounts {
 
 // DrainDisk moves all copies off one store disk of a daemon, or with drain false ends that. It is idempotent.
 //
-// Errors: ErrInvalid; ErrNotFound; ErrOlderServers; ErrConflict; ErrUnavailable.
+// Errors: ErrInvalid; ErrNotFound; ErrConflict; ErrUnavailable.
 func (s *Store) DrainDisk(ctx context.Context, daemonID string, number int, drain bool) error {
 	return s.copies.DrainDisk(ctx, daemonID, number, drain)
 }

@@ -89,10 +89,7 @@
 //	transaction         compares
 //	identity            the key is absent
 //	new generation      the cluster's record unchanged
-//	change schema       the cluster's record unchanged; no server is newer than the view; to admit older
-//	                    servers: no changes of snapshots are newer than the view; after a lock: no queue of
-//	                    jobs is newer than the view
-//	settle snapshots    the list and its changes unchanged
+//	raise               the cluster's record unchanged; with UseRelease: no server is newer than the view
 //	Register            daemon, live, pool, addresses and gone unchanged; space, if it is absent
 //	Heartbeat           most write nothing; a rewrite of live: live unchanged, and each new
 //	                    address unchanged
@@ -121,8 +118,7 @@
 //	                    cluster's record unchanged
 //	OpenLog             log and grant keys unchanged, writer unchanged or absent; the cluster's record
 //	                    unchanged; key absent; a volume's: the volume unchanged, for a gateway its hosts,
-//	                    and its queue of jobs unless the writer recovers;
-//	                    for a command of an older release, no clone is newer than the view
+//	                    and its queue of jobs unless the writer recovers
 //	RotateKeys          grant keys unchanged
 //	RetireKey           grant keys unchanged
 //	let a key sign      grant keys unchanged; no live record is newer than the view in which none
@@ -168,14 +164,13 @@
 //	                    disks: as CreateLog for the copies
 //	VolumeArrived       volume and log unchanged (and with it the writer); from the daemons' disks: the set
 //	                    unchanged, and the daemons of its copies not deleted
-//	SetCopyPolicy       volume and log unchanged (and with it the writer's level); the set unchanged. An older
-//	                    client's OpenLog compares the set, too
+//	SetCopyPolicy       volume and log unchanged; the set unchanged
 //	MoveCopy            no task that moves a copy newer than the view
 //	ChangeCopies        log unchanged (and with it the writer); the set unchanged; the daemon of a copy that
 //	                    comes or goes not deleted
 //	ReportSnapshots     log unchanged (and with it the writer); the list of snapshots and the task unchanged;
 //	                    if the disk has another size: the volume unchanged; with a clone's task: the clone
-//	                    unchanged; for changes that older servers would need: the cluster's record unchanged
+//	                    unchanged
 //	add snapshot task   key absent
 //	OfferTransfer       key absent
 //	AcceptTransfer      the transfer unchanged
@@ -264,14 +259,11 @@
 //
 // A resize works the same way: the gateway resizes the disk, and reports the size with the list.
 //
-// Servers older than 0.4.0 ignore these keys, and leave them behind when they delete a volume.
-//
 // # Hosts
 //
-// Package hostlist has the rules for a volume's list of hosts. The list has its own key, which
-// older servers don't touch. The transaction in which a gateway opens the log also changes the
-// list. A list of an earlier cluster generation counts as empty. The log's record says whether a
-// command has changed the disk since a gateway last opened the log.
+// Package hostlist has the rules for a volume's list of hosts. The list has its own key. The transaction in which a
+// gateway opens the log also changes the list. A list of an earlier cluster generation counts as empty. The log's
+// record says whether a command has changed the disk since a gateway last opened the log.
 //
 // # Publications
 //
@@ -301,9 +293,7 @@
 //
 // A snapshot is not deleted while a clone awaits its hold (volume_clone_waiting.go). Once a client
 // has requested the snapshot's deletion, or the writer has announced it, the snapshot can't be
-// cloned any more, and the holds for waiting clones precede all other tasks. Older commands
-// announce nothing, so such a command can't open a volume that has a waiting clone, and a volume
-// that such a command has open can't be cloned.
+// cloned any more, and the holds for waiting clones precede all other tasks.
 //
 // # Jobs
 //
@@ -322,8 +312,6 @@
 //   - An upload is never repeated. Its second owner only frees the received data (jobs/failed.go).
 //   - No job survives a restore of etcd, which could revive a job that has ended. For a minute after
 //     a restore, while gateways register again, exclusive jobs are refused.
-//   - Older servers would ignore a lock. No job is created while such a server is announced, and the
-//     cluster's record has a schema version that they refuse while a lock exists.
 //
 // Each volume has a queue of its unfinished jobs. A job runs when only a long job is ahead of it. The
 // view decides who may claim a job (jobs/offer.go); a wrong choice costs only time, because the owner
@@ -345,7 +333,7 @@
 //
 // Daemons, quorums, gateways and object stores become unavailable without a transaction, so the
 // leader writes the entries about their outages (outage.go). The records of outages, of stopped
-// daemons and of activity are only for display. Older servers ignore them.
+// daemons and of activity are only for display.
 //
 // # Grants
 //

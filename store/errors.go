@@ -53,9 +53,8 @@ var (
 	ErrLogInUse = refuse.ErrLogInUse
 	// ErrVolumeLog: the log belongs to a volume; see VolumeLogError.
 	ErrVolumeLog = refuse.ErrVolumeLog
-	// ErrOlderServers: the request needs a feature that some running API server lacks; see
-	// ClonesLevel.
-	ErrOlderServers = refuse.ErrOlderServers
+	// ErrNotUpgraded: the request needs a feature that an API server or an agent of the previous release lacks.
+	ErrNotUpgraded = refuse.ErrNotUpgraded
 	// ErrNotServed: no gateway serves the volume.
 	ErrNotServed = refuse.ErrNotServed
 	// ErrOtherHost: the volume's list of hosts does not allow the request from this host.

@@ -64,13 +64,12 @@ const healthEvery = 2 * time.Second
 func (s *Store) watchHealth(ctx context.Context) error {
 	t := time.NewTicker(healthEvery)
 	defer t.Stop()
-	older := ""
 	for {
 		var members sync.WaitGroup // both checks wait for a member that is down
 		members.Go(func() { s.health.setMembers(s.etcd.Members(ctx)) })
 		s.checkEtcdHealth(ctx)
 		members.Wait()
-		older = s.warnOfOlderServers(older)
+		s.dismissOldServers(ctx)
 		select {
 		case <-ctx.Done():
 			return ctx.Err()

@@ -33,7 +33,7 @@ func TestKeysBelongToTheirCallers(t *testing.T) {
 			t.Errorf("%s, with another request: %v", who, err)
 		}
 	}
-	// The first caller's record is where servers of 0.9.0 look for it, and expires first.
+	// The first caller's record has the shared place, and expires first.
 	if rsp, err := s.client.Delete(t.Context(), schema.PrefixIdem+"1"); err != nil || rsp.Deleted != 1 {
 		t.Fatalf("the shared place: %v, %v", rsp, err)
 	}

@@ -177,7 +177,6 @@ func TestGuestWaitsForARollback(t *testing.T) {
 		if e, ok := errors.AsType[*JobError](err); !ok || e.JobID != job.JobID || !errors.Is(err, ErrLogInUse) {
 			t.Errorf("a gateway opens the log %s: %v", when, err)
 		}
-		check(t, equal("schema version "+when, recordedCluster(t, s).V, schema.LockedVersion))
 	}
 	locked("while the job waits")
 	open(t, s, v.Log.LogID, func(r *OpenLogRequest) { r.Recovering = true })
@@ -188,7 +187,7 @@ func TestGuestWaitsForARollback(t *testing.T) {
 	locked("between two owners")
 
 	claim, ctx := ownJob(t, s, job)
-	check(t, answered(openOn(late, s, v, newerCommand), ErrJobLost),
+	check(t, answered(openOn(late, s, v, asCommand), ErrJobLost),
 		answered(posted(s.ReportJob(t.Context(), job.JobID, JobReport{ClaimID: former, State: JobDone})), ErrJobLost))
 	a, err := s.OpenLog(ctx, OpenLogRequest{Log: v.Log.LogID, Volume: true, Name: view.CommandName, KeepsClones: true})
 	if err != nil {
@@ -197,7 +196,6 @@ func TestGuestWaitsForARollback(t *testing.T) {
 	done := JobReport{ClaimID: claim, State: JobDone, Result: json.RawMessage(`{"n":1}`)}
 	check(t, s.CloseLog(ctx, ref(a)), posted(s.ReportJob(t.Context(), job.JobID, done)), posted(s.ReportJob(t.Context(), job.JobID, done)))
 	check(t, openOn(t.Context(), s, v, asGateway), answered(openOn(ctx, s, v, func(r *OpenLogRequest) { r.Volume, r.Takeover = true, true }), ErrJobLost))
-	await.Until(t, "older servers are admitted again", func() bool { return recordedCluster(t, s).V == schema.GuardedVersion })
 }
 
 func TestExclusiveJobsSpareGuests(t *testing.T) {
@@ -356,7 +354,7 @@ func TestNoJobSurvivesARestore(t *testing.T) {
 	running, waiting := makeJob(t, s, jobReq("rollback", v)), makeJob(t, s, jobReq("rollback", other))
 	claim, ctx := ownJob(t, s, running)
 	setBack(t, "1", s)
-	check(t, answered(openOn(ctx, s, v, newerCommand), ErrJobLost))
+	check(t, answered(openOn(ctx, s, v, asCommand), ErrJobLost))
 	check(t, answered(posted(s.ReportJob(t.Context(), running.JobID, JobReport{ClaimID: claim, State: JobDone})), ErrJobLost))
 	wantClaim(t, s, "a job of the earlier generation", ClaimJobRequest{JobID: waiting.JobID}, nil)
 	jobEnds(t, s, running, "failed outcome-unknown")
@@ -415,7 +413,7 @@ func TestWhoGetsAJob(t *testing.T) {
 
 	older := open(t, s, v.Log.LogID, asGateway)
 	job = makeJob(t, s, jobReq("grow", v))
-	wantClaim(t, s, "any agent asks an older gateway", ClaimJobRequest{DaemonID: far, ClaimID: again.ClaimID}, job)
+	wantClaim(t, s, "any agent asks a gateway that takes no jobs", ClaimJobRequest{DaemonID: far, ClaimID: again.ClaimID}, job)
 	check(t, posted(s.ReportJob(t.Context(), job.JobID, JobReport{ClaimID: again.ClaimID, State: JobDone})))
 
 	gateway := open(t, s, v.Log.LogID, func(r *OpenLogRequest) { r.Volume, r.Takeover, r.TakesJobs = true, true, "snapshot,grow" })
@@ -482,20 +480,6 @@ func TestJobCreatesItsVolumeOnce(t *testing.T) {
 	check(t, answered(err, ErrJobLost))
 }
 
-func TestJobsNeedNewServers(t *testing.T) {
-	t.Parallel()
-	s := jobStore(t)
-	v := idleWithSnapshot(t, s)
-	job := makeJob(t, s, jobReq("rollback", v))
-	putAll(t, s, txn.Put(schema.PrefixServers+"older", schema.ServerRecord{
-		Header: schema.NewHeader(), Level: view.ClonesLevel,
-	}))
-	check(t, answered(posted(s.CreateJob(t.Context(), jobReq("snapshot", makeVolume(t, s)))), ErrJobsUnavailable))
-	check(t, s.changeSchema(t.Context()), equal("schema version under a lock", recordedCluster(t, s).V, schema.LockedVersion))
-	finish(t, s, job)
-	await.Until(t, "the older server is admitted", func() bool { return recordedCluster(t, s).V == schema.Version })
-}
-
 func TestLimitsOfJobs(t *testing.T) {
 	t.Parallel()
 	s := jobStore(t)
@@ -512,7 +496,7 @@ func TestLimitsOfJobs(t *testing.T) {
 			Rec: &schema.JobRecord{Creator: schema.JobCreator{Name: "alice"}},
 		})
 	}
-	mayCreate := func(client string) error { _, err := shown.jobs.MayCreateJob(client); return err }
+	mayCreate := shown.jobs.MayCreateJob
 	check(t, answered(mayCreate("alice"), ErrTooManyJobs), mayCreate("bob"))
 	shown.t.jobs.DropJob("0")
 	check(t, mayCreate("alice"))
@@ -524,12 +508,11 @@ func TestLimitsOfJobs(t *testing.T) {
 		})
 	}
 	for n := range MaxJobs {
-		_, err := shown.jobs.MayCreateJob("")
-		check(t, err)
+		check(t, shown.jobs.MayCreateJob(""))
 		add(n, "")
 		add(n, "done")
 	}
-	_, err := shown.jobs.MayCreateJob("")
+	err := shown.jobs.MayCreateJob("")
 	add(MaxJobs, "done")
 	_, _, surplus := shown.jobs.JobsToSweep()
 	check(t, answered(err, ErrTooManyJobs), equal("the jobs to remove", fmt.Sprint(surplus), "[done0]"))

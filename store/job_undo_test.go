@@ -29,9 +29,9 @@ func TestCancelledRestoreKeepsItsLockUntilItIsUndone(t *testing.T) {
 	wantClaim(t, s, "a second such owner", undo, job)
 	expire(t, s, schema.PrefixJobOwners+job.JobID)
 
-	// Among agents of 0.11.0, the job would wait for ever.
+	// Among agents that can't undo, the job would wait for ever.
 	d := daemon(t, s, func(r *RegisterRequest) { r.LeaseTTL = MaxLeaseTTL })
 	agent := ClaimJobRequest{DaemonID: d.DaemonID, Kinds: kinds, Stores: []string{"/"}, Targets: []string{r.Target}}
-	wantClaim(t, s, "an older agent", agent, nil)
+	wantClaim(t, s, "such an agent", agent, nil)
 	jobEnds(t, s, job, "failed outcome-unknown")
 }

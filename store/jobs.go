@@ -5,7 +5,6 @@ import (
 
 	"github.com/gravenio/graven/store/internal/jobs"
 	"github.com/gravenio/graven/store/internal/schema"
-	"github.com/gravenio/graven/store/internal/txn"
 )
 
 // Limits on jobs.
@@ -24,7 +23,7 @@ var (
 	ErrJobConflict = jobs.ErrJobConflict
 	// ErrJobLost: the caller's claim on the job has ended.
 	ErrJobLost = jobs.ErrJobLost
-	// ErrJobsUnavailable: a server or a gateway is too old for the job, or etcd has just been restored.
+	// ErrJobsUnavailable: the volume's gateway takes no such job, or etcd has just been restored.
 	ErrJobsUnavailable = jobs.ErrJobsUnavailable
 	// ErrTooManyJobs: the cluster or the volume has too many unfinished jobs.
 	ErrTooManyJobs = jobs.ErrTooManyJobs
@@ -82,11 +81,6 @@ type CreateJobRequest = jobs.CreateJobRequest
 // ErrJobConflict, as a JobError; ErrLogInUse and ErrOtherHost for an exclusive job;
 // ErrJobsUnavailable; ErrTooManyJobs; ErrConflict; ErrIdempotencyMismatch; ErrUnavailable.
 func (s *Store) CreateJob(ctx context.Context, r CreateJobRequest) (*Job, error) {
-	if r.Kind == jobs.KindReconfigure { // only a check: a job that fails must not rule out a downgrade
-		if err := s.useHandovers(ctx, txn.Unguarded()); err != nil {
-			return nil, err
-		}
-	}
 	return s.jobs.CreateJob(ctx, r)
 }
 

@@ -1,7 +1,6 @@
 package store
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/hex"
@@ -96,7 +95,6 @@ type opening struct {
 	host       *hostOpen       // nil unless a gateway opens the log
 	tenure     hostlist.Tenure // before the open
 
-	keepsClones  bool // see protectWaitingClones
 	idem         records.Idempotency
 	ring, period *txn.RawRow // for the grant
 }
@@ -118,8 +116,7 @@ func (s *Store) tryOpen(ctx context.Context, tx *txn.Txn, o *opening) (*OpenAnsw
 	if err != nil {
 		return nil, err
 	}
-	if err := cmp.Or(o.req.mayOpen(l, owner),
-		s.copies.ProtectCopies(ctx, tx, owner, o.req.Volume, o.req.ClientLevel)); err != nil {
+	if err := o.req.mayOpen(l, owner); err != nil {
 		return nil, err
 	}
 	if o.ident, err = s.rollback.IdentityIn(ctx, l.AsOf); err != nil {
@@ -137,16 +134,7 @@ func (s *Store) tryOpen(ctx context.Context, tx *txn.Txn, o *opening) (*OpenAnsw
 	if err := s.spareUnknownWriter(ctx, o, l); err != nil {
 		return nil, err
 	}
-	if err := s.protectWaitingClones(ctx, tx, o, l, owner); err != nil {
-		return nil, err
-	}
 	if err := s.protectFlatten(ctx, tx, o, l, owner); err != nil {
-		return nil, err
-	}
-	if err := s.protectMigration(ctx, o, owner); err != nil {
-		return nil, err
-	}
-	if err := s.protectImport(ctx, o, l, owner); err != nil {
 		return nil, err
 	}
 	if adopted, err := s.restores.AdoptSet(ctx, l, o.mayRewrite()); adopted || err != nil {
@@ -197,7 +185,7 @@ func (s *Store) commitOpen(
 	tx.If(owner.Unchanged()...)
 	tx.Put(l.Entry.Key, rec)
 	tx.Put(l.Writer.Key, writer, clientv3.WithLease(o.lease))
-	tx.Do(s.raiseFormat(o, l, owner)...)
+	tx.Do(raiseFormat(o, l, owner)...)
 	err = tx.Commit(ctx)
 	if errors.Is(err, etcd.ErrLeaseLost) {
 		s.etcd.RevokeLease(ctx, o.lease) // it may be the lost one
@@ -242,7 +230,9 @@ func (o *opening) next(l *records.Log) (schema.LogRecord, schema.WriterRecord, e
 	}
 	rec.Writer, rec.WriterLevel, rec.TTLSeconds = &w, o.req.ClientLevel, int64(o.ttl/time.Second)
 	o.beginTenure(l, &rec)
-	return rec, schema.WriterRecord{Header: schema.NewHeader(), Writer: w, TTLSeconds: rec.TTLSeconds, KeepsClones: o.keepsClones}, nil
+	return rec, schema.WriterRecord{
+		Header: schema.NewHeader(), Writer: w, TTLSeconds: rec.TTLSeconds, KeepsClones: o.req.KeepsClones,
+	}, nil
 }
 
 func (s *Store) openAnswer(

@@ -72,7 +72,7 @@ func (s *Store) tryRegisterWriter(
 	}
 	rec.Writer.Role = r.Role
 	rec.Epoch, rec.Nonce, rec.TTLSeconds, rec.ClientKey, rec.TakesJobs = w.Epoch, w.Nonce, int64(r.LeaseTTL/time.Second), r.ClientKey, r.TakesJobs
-	rec.LostGateway, rec.Rewritten = nil, r.Rewrites
+	rec.LostGateway, rec.Rewritten, rec.WriterLevel = nil, r.Rewrites, r.ClientLevel
 	tx.Journal(s.records.EntryOfLog(&records.Log{ID: l.ID, Rec: rec}, JournalEntry{
 		Kind:   JournalLogOpened,
 		Detail: fmt.Sprintf("before etcd was restored, by %q, process %d on %s", r.Name, r.PID, r.Host),

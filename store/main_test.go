@@ -47,9 +47,6 @@ func run(m *testing.M) int {
 	if shared.store, stop, err = start(shared.etcd, o); err != nil {
 		panic(err)
 	}
-	if err := guard(shared.store); err != nil { // else the first clone would change the cluster's record under another test's race
-		panic(err)
-	}
 	var stopEdges func()
 	if shared.edges, stopEdges, err = startOn(edgeClient(shared.etcd.Client, nil), shared.etcd.Lease, o); err != nil {
 		panic(err)

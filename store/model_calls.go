@@ -143,12 +143,8 @@ type OpenLogRequest struct {
 	// Volume is set by a volume's gateway. Others can't open the volume's log, except to recover
 	// it.
 	Volume bool `json:"volume,omitempty"`
-	// Clone is set by a gateway that knows that its volume is a clone. Other gateways can't open a
-	// clone's log.
-	Clone bool `json:"clone,omitempty"`
-	// KeepsClones is set by a command that announces the deletion of a snapshot; see
-	// SnapshotReport.Deleting. Other commands can't open a volume while a clone waits for one of
-	// its snapshots.
+	// Clone and KeepsClones only matter to the predecessor, with whose servers the request must have the same hash.
+	Clone       bool `json:"clone,omitempty"`
 	KeepsClones bool `json:"keeps_clones,omitempty"`
 	// HostEntry is the gateway's entry in the volume's list of hosts, and Writes says that its
 	// guest waits with a write; see package hostlist.
@@ -162,13 +158,11 @@ type OpenLogRequest struct {
 	// Rewrites is set by a command that changes the contents of the volume's disk; see
 	// VolumeHosts.Rewritten.
 	Rewrites bool `json:"rewrites,omitempty"`
-	// Upgrades is set by a command that gives the volume format 3, if the cluster allows that.
+	// Upgrades is set by a command that gives the volume format 3.
 	Upgrades bool `json:"upgrades,omitempty"`
-	// ClientLevel says which volumes the caller can maintain. Level 1 knows three copies, level 2 format 3, and level 3
-	// compression.
+	// ClientLevel is the caller's release.ClientLevel, which the log's record keeps.
 	ClientLevel int `json:"client_level,omitempty"`
-	// Role says why a recovering writer opens the log. It is no part of the request's identity,
-	// because a repetition leaves it out for a server before 0.10.0.
+	// Role says why a recovering writer opens the log. It is no part of the request's identity.
 	Role string `json:"-"`
 	// TakesJobs has the kinds of jobs that a gateway claims, separated by commas.
 	TakesJobs string `json:"takes_jobs,omitempty"`

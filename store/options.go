@@ -91,16 +91,14 @@ type Options struct {
 	// FullPercent is the usage above which a store disk is nearly full. Such a disk raises an
 	// alarm, and copies move to other disks. 1 to 100; [DefaultFullPercent] if zero.
 	FullPercent int
-	// CompressVolumes has new volumes compressed, unless they are encrypted, their request says otherwise, or a server
-	// or an agent is too old.
+	// CompressVolumes has new volumes compressed, unless they are encrypted, or their request says otherwise.
 	CompressVolumes bool
 	// VolumeCopies is how many copies new volumes have on store disks: 2 or 3; 2 if zero.
 	VolumeCopies int
 	// PartBytes is the size to which a part of a volume grows, at least MinPartBytes; 0 lets each gateway choose.
 	PartBytes int64
-	// AllowDowngrade keeps etcd readable for servers of the previous release, so that one of them
-	// can start when no server of this release runs. Servers of still older releases, which destroy
-	// clones, are then not refused either.
+	// AllowDowngrade keeps etcd readable for servers of the previous release: all servers refuse the features that
+	// would raise the version of the cluster's record.
 	AllowDowngrade bool
 	// Lease sends keep-alives to etcd. It is required for a client without a connection (see
 	// Embedded), and nil otherwise.

@@ -30,7 +30,7 @@ type ProtectionProblem = protection.Problem
 // TargetState is what the cluster knows of a volume's backups in one target.
 type TargetState = schema.TargetState
 
-// SetPolicy creates or replaces a policy. Errors: ErrInvalid; ErrOlderServers; ErrConflict; ErrUnavailable.
+// SetPolicy creates or replaces a policy. Errors: ErrInvalid; ErrConflict; ErrUnavailable.
 func (s *Store) SetPolicy(ctx context.Context, p PolicySettings) error {
 	return s.protection.SetPolicy(ctx, p)
 }
@@ -49,7 +49,7 @@ func (s *Store) SetFollowError(ctx context.Context, policy, text string) error {
 
 // SetProtection changes a volume's policies and its group.
 //
-// Errors: ErrInvalid; ErrNotFound; ErrForeignLog; ErrOlderServers; ErrConflict; ErrUnavailable.
+// Errors: ErrInvalid; ErrNotFound; ErrForeignLog; ErrConflict; ErrUnavailable.
 func (s *Store) SetProtection(ctx context.Context, idOrName string, c ProtectionChange) error {
 	return s.protection.SetProtection(ctx, idOrName, c)
 }

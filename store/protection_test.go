@@ -455,10 +455,9 @@ func TestStandby(t *testing.T) {
 		answered(becomes("backup", true), ErrConflict), becomes("demote", true), version(schema.ProtectedVersion))
 	check(t, answered(openOn(ctx, s, v, asGateway), ErrOtherHost),
 		answered(openOn(ctx, s, v, func(r *OpenLogRequest) { asGateway(r); r.HostEntry = v.VolumeID }), ErrInvalid),
-		answered(openOn(ctx, s, v, newerCommand), ErrOtherHost),
 		answered(openOn(ctx, s, v, func(r *OpenLogRequest) {
-			newerCommand(r)
-			r.Rewrites, r.ClientLevel = true, schema.StagedLevel
+			asCommand(r)
+			r.Rewrites = true
 		}), ErrOtherHost))
 	for _, kind := range []string{"rollback", "grow", "shrink", "import"} {
 		check(t, answered(posted(s.CreateJob(ctx, jobReq(kind, v))), ErrOtherHost))
@@ -874,7 +873,7 @@ func TestPolicyWaitsForTheEndOfARestoreJob(t *testing.T) {
 		t.Fatal(err)
 	}
 	opening := OpenLogRequest{Log: v.Log.LogID, Host: "h", PID: 7, LeaseTTL: time.Minute}
-	newerCommand(&opening)
+	asCommand(&opening)
 	opened, err := n.s.OpenLog(within, opening)
 	if err != nil {
 		t.Fatal(err)

@@ -32,25 +32,6 @@ func TestComplaintCountsOnlyForThePresentGateway(t *testing.T) {
 	check(t, equal("trouble", fmt.Sprint(isTroubled(former, true), isTroubled(present, true), isTroubled(present, false)), "false true false"))
 }
 
-func TestOlderGatewayKeepsNoClientDormant(t *testing.T) {
-	t.Parallel()
-	_, s := jobPair(t)
-	v := makeVolume(t, s)
-	r := hostGateway(t, s, v)
-	report := func(change *ClientChange, confirmed *Clients) roster.Roster {
-		r.Change, r.Clients = change, confirmed
-		orders, err := s.ReportPublication(t.Context(), v.Name, r, nil)
-		check(t, err)
-		r.Known = orders.Roster.Number
-		return orders.Roster
-	}
-	report(&ClientChange{Action: roster.Enter, Client: "h1"}, nil)
-	now := report(nil, &Clients{Roster: report(&ClientChange{Action: roster.Suspend, Client: "h1"}, nil)})
-	check(t, equal("dormant", now.IsDormant("h1"), true))
-	now.Dormant = nil
-	check(t, equal("state", report(nil, &Clients{Roster: now}).StateOf("h1"), roster.Replaced))
-}
-
 func TestOldestNameForgetsItsClients(t *testing.T) {
 	t.Parallel()
 	_, s := jobPair(t)
@@ -116,54 +97,4 @@ func TestSilentGatewayIsFencedBeforeItsPublicationEnds(t *testing.T) {
 	check(t, equal("it stops after its open", stops(), true))
 	r.Exited = true
 	check(t, reportHosted(ctx, s, v, r), s.Unpublish(ctx, v.Name, true, noWait()))
-}
-
-// Such a gateway reports each roster without its mappings, which says nothing about a rollback.
-func TestOlderGatewayNeitherConfirmsNorDoubtsAMapping(t *testing.T) {
-	t.Parallel()
-	_, s := jobPair(t)
-	ctx, v := t.Context(), makeVolume(t, s)
-	r := hostGateway(t, s, v)
-	p := Proxy{Address: "127.0.0.1:10809", NVMe: "127.0.0.1:4420", Gateways: 64, Stores: []string{v.Stores[0].URL}}
-	_, _, err := s.AnnounceProxy(ctx, ctx, r.DaemonID, p, "")
-	check(t, errors.Join(err, s.View().WaitRevision(ctx, etcdRevision(t, s))))
-	_, err = s.MapVolume(ctx, v.VolumeID, MapRequest{Client: "h7", HostNQN: "nqn.1"}, noWait())
-	check(t, answered(err, ErrGatewaySilent))
-
-	key := schema.PrefixHosts + v.VolumeID
-	before, _ := recordIn[schema.HostsRecord](t, s, key)
-	older, _ := recordIn[schema.DaemonRecord](t, s, schema.PrefixDaemons+r.DaemonID)
-	older.Version = "0.11.0"
-	_, err = plant(ctx, s, txn.Put(schema.PrefixDaemons+r.DaemonID, older))
-	check(t, errors.Join(err, s.View().WaitRevision(ctx, etcdRevision(t, s))))
-	r.Clients = &Clients{Roster: before.Roster}
-	r.Clients.Mappings = nil
-	check(t, reportHosted(ctx, s, v, r))
-	after, _ := recordIn[schema.HostsRecord](t, s, key)
-	check(t, equal("roster", after.Roster.Number, before.Roster.Number),
-		equal("confirmed roster", after.Publication.Confirmed, before.Publication.Confirmed))
-}
-
-// Its gateway would refuse the host's paths, while the volume counted as served.
-func TestOlderAgentGetsNoGatewayOfAMappedVolume(t *testing.T) {
-	t.Parallel()
-	_, s := jobPair(t)
-	ctx, v := t.Context(), makeVolume(t, s)
-	offer := func(daemonID string, gateways int) {
-		p := Proxy{Address: "127.0.0.1:10809", NVMe: "127.0.0.1:4420", Gateways: gateways}
-		p.Stores = []string{v.Stores[0].URL}
-		_, _, err := s.AnnounceProxy(ctx, ctx, daemonID, p, "")
-		check(t, errors.Join(err, s.View().WaitRevision(ctx, etcdRevision(t, s))))
-	}
-	offer(v.Log.Replicas[0].DaemonID, 64)
-	_, err := s.MapVolume(ctx, v.VolumeID, MapRequest{Client: "h7", HostNQN: "nqn.1"}, noWait())
-	check(t, answered(err, ErrGatewaySilent))
-	offer(v.Log.Replicas[0].DaemonID, 0)
-
-	for _, version := range []string{"0.11.0", "0.12.0"} {
-		d := daemon(t, s, func(r *RegisterRequest) { r.Version = version })
-		offer(d.DaemonID, 64)
-		getsIt := s.view.publications.GatewayMove(v.VolumeID).To == d.DaemonID
-		check(t, equal("the gateway moves to an agent of "+version, getsIt, version != "0.11.0"))
-	}
 }

@@ -72,7 +72,6 @@ func TestPublishedVolumeIsLeftToItsAgent(t *testing.T) {
 		"other groups":    regrouped,
 		"release":         s.ReleaseHost(ctx, v.Name, r.EntryID),
 		"another gateway": openOn(ctx, s, v, onHost("h1", r.EntryID, false)),
-		"older command":   openOn(ctx, s, v, func(r *OpenLogRequest) { r.Volume, r.Name = true, view.CommandName }),
 		"rewrite": openOn(ctx, s, v, func(r *OpenLogRequest) {
 			r.Volume, r.Name, r.KeepsClones, r.Rewrites = true, view.CommandName, true, true
 		}),

@@ -13,7 +13,7 @@ const MaxPublications = publications.MaxPublications
 // Publish has an agent run the volume's gateway, and waits for that gateway until wait is closed. Unless shared is nil, it
 // sets whether the volume takes several writers.
 //
-// Errors: ErrNotFound; ErrForeignLog; ErrLogInUse or ErrOtherHost if the volume is in use; ErrOlderServers; ErrConflict; ErrUnavailable.
+// Errors: ErrNotFound; ErrForeignLog; ErrLogInUse or ErrOtherHost if the volume is in use; ErrConflict; ErrUnavailable.
 func (s *Store) Publish(ctx context.Context, idOrName string, shared *bool, wait <-chan struct{}) (*Publication, error) {
 	return s.publications.Publish(ctx, idOrName, shared, wait)
 }

@@ -17,7 +17,6 @@ import (
 	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
-	"github.com/gravenio/graven/store/internal/view"
 )
 
 // ErrQuotaExceeded means that an owner or a group would get more than its quota allows.
@@ -85,12 +84,12 @@ func exceeds(n, most int64) bool { return most > 0 && n > most }
 
 // SetQuota creates or replaces a quota, also below the present use, and returns it.
 //
-// Errors: ErrInvalid; ErrOlderServers; ErrConflict; ErrUnavailable.
+// Errors: ErrInvalid; ErrConflict; ErrUnavailable.
 func (s *Store) SetQuota(ctx context.Context, h QuotaHolder, most QuotaAmount) (Quota, error) {
 	if most.SizeBytes < 0 || most.Volumes < 0 || most.LogBytes < 0 || most == (QuotaAmount{}) {
 		return Quota{}, refuse.Invalid("size_bytes", "must be positive, or volumes; to have no bound, delete the quota")
 	}
-	if err := cmp.Or(s.view.core.RequireLevel(view.LimitsLevel), s.view.checkRoomForQuota(h)); err != nil {
+	if err := s.view.checkRoomForQuota(h); err != nil {
 		return Quota{}, err
 	}
 	if err := s.changeQuota(ctx, h, most); err != nil {
@@ -126,11 +125,6 @@ func (s *Store) changeQuota(ctx context.Context, h QuotaHolder, most QuotaAmount
 			write = clientv3.OpDelete(h.key())
 		case most == row.Rec.QuotaAmount:
 			return nil
-		}
-		if most.LogBytes > 0 {
-			if err := s.useRelease11(ctx, tx, "a quota for logs"); err != nil {
-				return err
-			}
 		}
 		detail := fmt.Sprintf("%s: %s; before: %s", h, describeQuota(most), describeQuota(row.Rec.QuotaAmount))
 		tx.Journal(JournalEntry{Kind: JournalQuotaChanged, Detail: detail})

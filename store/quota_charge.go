@@ -175,7 +175,7 @@ func (s *Store) checkTransfer(ctx context.Context, before []QuotaHolder, to *sch
 	return err
 }
 
-// checkQuotasOfJob refuses a job that would fail, or whose owner, if it is older than 0.10.0, would not ask.
+// checkQuotasOfJob refuses a job that would fail.
 // It reserves nothing.
 func (s *Store) checkQuotasOfJob(ctx context.Context, r *CreateJobRequest) (err error) {
 	if r.Creates {

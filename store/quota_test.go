@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"errors"
+	"fmt"
 	"testing"
 	"time"
 
@@ -122,13 +123,6 @@ func TestLimitsAndQuotasNeedUpgrades(t *testing.T) {
 	check(t, s.SetLimits(ctx, v.Name, VolumeLimits{IOPS: 1}))
 	check(t, answered(s.SetLimits(as(t, "stranger", caller.RoleClient), v.Name, VolumeLimits{}), ErrForeignLog))
 	open(t, s, v.Log.LogID, asGateway, func(r *OpenLogRequest) { r.Name, r.Host = view.GatewayName, "h1" })
-	check(t, answered(s.SetLimits(ctx, v.Name, VolumeLimits{IOPS: 2}), ErrConflict))
-	startOwn(t, e, Options{AllowDowngrade: true})
-	await.Until(t, "a quota is refused", func() bool {
-		_, err := s.SetQuota(ctx, QuotaHolder{QuotaOwner, "ann"}, QuotaAmount{Volumes: 1})
-		return errors.Is(err, ErrOlderServers)
-	})
-	check(t, answered(s.SetLimits(ctx, v.Name, VolumeLimits{IOPS: 2}), ErrOlderServers))
 	check(t, s.SetLimits(ctx, v.Name, VolumeLimits{}))
 }
 
@@ -211,12 +205,22 @@ func quotaRaces() []race {
 			n := ownerOfGiB(t, 0)
 			v, w := n.served()
 			check(t, s.CloseLog(t.Context(), w))
-			p.before = func() error { // as a server of 0.10.0 does, which leaves the volume's record alone
+			p.before = func() error { // without the volume's record, so that only the log's comparison stands
 				rec, e := recordOf[schema.LogRecord](t, schema.PrefixLogs+v.Log.LogID)
 				rec.Owner = "ann"
 				return byHand(t.Context(), e.Key, *rec)
 			}
 			return answered(edges.SetLogOwner(p.in(n.ctx), v.Log.LogID, Ownership{Owner: "bob"}, 0), ErrForeignLog)
+		}},
+		{"SetLogOwner", "joined to a guest's group", schema.TableProtection, func(t *testing.T, p *plan) error {
+			v := makeVolume(t, s)
+			key := schema.PrefixProtection + v.VolumeID
+			p.before = func() error {
+				return byHand(t.Context(), key, schema.ProtectionRecord{Header: schema.NewHeader(), Together: v.Name})
+			}
+			err := edges.SetLogOwner(p.in(t.Context()), v.Log.LogID, Ownership{Groups: []string{"ops"}}, 0)
+			rec, _ := recordOf[schema.ProtectionRecord](t, key)
+			return errors.Join(err, equal("the parties", fmt.Sprint(rec.Parties), "[ops]"))
 		}},
 		{"SetLogOwner", "the writer returns", schema.TableWriters, func(t *testing.T, p *plan) error {
 			n := ownerOfGiB(t, 0)

@@ -9,11 +9,8 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/store/internal/rollback"
 	"github.com/gravenio/graven/store/internal/schema"
-	"github.com/gravenio/graven/store/internal/txn"
-	"github.com/gravenio/graven/store/internal/view"
 )
 
 // jobPair runs two servers on an etcd of their own. The calls of edge follow their plans.
@@ -42,7 +39,6 @@ func jobRace(action, name, guard string, play func(x *jobScene) error) race {
 		x := &jobScene{T: t, p: p}
 		x.edge, x.s = jobPair(t)
 		x.v = idleWithSnapshot(t, x.s)
-		await.Until(t, "the snapshot's guard", func() bool { return recordedCluster(t, x.s).V == schema.GuardedVersion })
 		if p.at = schema.TableJobs; action == "OpenLog" || action == "Renew" {
 			p.at = schema.TableWriters
 		}
@@ -107,13 +103,6 @@ func jobCreationRaces() []race {
 				return loaded(x.s.rollback.ReloadIdentity(x.Context(), rollback.NewGeneration{Least: 1}))
 			}, ErrJobsUnavailable)
 		}),
-		jobRace("CreateJob", "an older server starts", schema.TableServers, func(x *jobScene) error {
-			return x.post(jobReq("rollback", x.v), func() error {
-				return handed(x.s.client.Do(x.Context(), txn.Put(schema.PrefixServers+"older", schema.ServerRecord{
-					Header: schema.NewHeader(), Level: view.JobsLevel - 1,
-				})))
-			}, ErrJobsUnavailable)
-		}),
 		jobRace("CreateJob", "its repetition is done first", schema.TableIdem, func(x *jobScene) error {
 			r := jobReq("grow", x.v)
 			r.IdempotencyKey = "key"
@@ -158,7 +147,7 @@ func jobRaces() []race {
 			job := x.job("rollback")
 			_, ctx := ownJob(x.T, x.s, job)
 			x.p.before = func() error { expire(x.T, x.s, schema.PrefixJobOwners+job.JobID); ownJob(x.T, x.s, job); return nil }
-			return answered(openOn(x.p.in(ctx), x.edge, x.v, newerCommand), ErrJobLost)
+			return answered(openOn(x.p.in(ctx), x.edge, x.v, asCommand), ErrJobLost)
 		}),
 		jobRace("Renew", "its volume locked by a job", schema.TableJobQueues, func(x *jobScene) error {
 			w := x.lostWriter(asGateway)
@@ -179,17 +168,6 @@ func jobRaces() []race {
 			_, err := x.edge.RetireVolume(x.p.in(x.Context()), x.v.VolumeID, 0)
 			return answered(err, ErrLogInUse)
 		}),
-		race{"change schema", "a job locks a volume", schema.TableJobQueues, func(t *testing.T, p *plan) error {
-			edge, other := dueGuard(t)
-			rewriteCluster(t, other, func(r *schema.ClusterRecord) { r.V = schema.LockedVersion })
-			_, err := edge.fillView(t.Context(), nil)
-			p.before = func() error {
-				return handed(other.client.Do(t.Context(), txn.Put(schema.PrefixJobQueues+"v", schema.JobQueueRecord{
-					Header: schema.NewHeader(), Jobs: []schema.QueuedJobRecord{{Locks: true}},
-				})))
-			}
-			return errors.Join(err, edge.changeSchema(p.in(t.Context())), equal("version", recordedCluster(t, other).V, schema.LockedVersion))
-		}},
 	)
 }
 

@@ -188,7 +188,7 @@ func (g *simGateway) add() bool {
 	return true
 }
 
-// fill copies half of the part. Like an agent of 0.9.0, the disk takes whatever fits.
+// fill copies half of the part. The disk takes whatever fits.
 func (g *simGateway) fill() bool {
 	for i := range g.copies {
 		c := &g.copies[i]

@@ -21,10 +21,8 @@ func repairMutations() []mutate.Mutation {
 		never("a gateway removes the second copy of a domain", account, "surplus > 0 && unlabeled|doubles != 0"),
 		one("a misplaced copy moves", "balance.go", "b.wrong.Plan(t.copies, &limits, now)", "nil"),
 		never("a scan notices new labels", "internal/copies/move_misplaced.go", "!maps.Equal(was.labels, is.labels)"),
-		one("a successor may be in the same domain", "internal/copies/successor.go", "r.Replicas > 1 || w.older",
+		one("a successor may be in the same domain", "internal/copies/successor.go", "r.Replicas > 1",
 			"true"),
-		one("not beside an older server", "internal/copies/successor.go",
-			"len(t.ServersBelow(view.DomainsLevel)) == 0", "true"),
 		one("no wall clock times a failure", "internal/copies/table_disks.go",
 			"return max(1, time.Since(row.FailingAt))",
 			"if d := t.Daemons[DaemonOfDisk(name)]; d.Live == nil { return max(1, time.Since(d.Rec.DownSince)) }; "+

@@ -11,7 +11,6 @@ import (
 	"github.com/gravenio/graven/internal/test/testseed"
 	"github.com/gravenio/graven/store/internal/copies"
 	"github.com/gravenio/graven/store/internal/schema"
-	"github.com/gravenio/graven/store/internal/view"
 )
 
 var repairSeeds = flag.Int("repair-seeds", 60, "how many clusters TestRepairOfRandomClusters simulates")
@@ -195,16 +194,7 @@ func TestRepairWithinARack(t *testing.T) {
 		v := w.mustAdd(schema.CopySetRecord{FailureDomain: "rack", WantedCopies: 3}, 10)
 		w.addHost("a2", rack("a"), 1024)
 		w.addHost("b2", rack("b"), 1024)
-		w.put(schema.KeyElection+"/1", "a server of 0.9.0")
-		w.put(schema.PrefixServers+"1", schema.ServerRecord{Header: schema.NewHeader(), Level: view.SpreadLevel})
 		w.stop(a1)
-		for range 5 {
-			w.tick()
-		}
-		if len(w.hosts[3].disks[0].copies) > 0 {
-			w.fail("beside an older server, a rack has two copies: %s", w.describe(v.parts[0]))
-		}
-		w.remove(schema.KeyElection + "/1")
 		w.want(v.parts[0], "a2", "b1", "c1")
 		b1.draining = true
 		w.register(b1)

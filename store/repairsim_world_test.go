@@ -235,7 +235,7 @@ func (w *simWorld) report() {
 			continue
 		}
 		r := ReportDiskRequest{DaemonID: d.host.id, Incarnation: d.host.incarnation, Several: len(d.host.disks) > 1, Disk: Disk{
-			DiskID: d.id, ClientLevel: schema.SpreadLevel, SizeBytes: d.capacity + d.others, UsedBytes: d.capacity - d.free(), FreeBytes: d.free(),
+			DiskID: d.id, SizeBytes: d.capacity + d.others, UsedBytes: d.capacity - d.free(), FreeBytes: d.free(),
 		}}
 		if d.failed {
 			r.Error = "input/output error"

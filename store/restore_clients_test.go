@@ -94,8 +94,8 @@ func TestAChangeOfClientsInAMarkIsSigned(t *testing.T) {
 	check(t, errors.Join(err, equal("generation", recordedCluster(t, s).Generation, 0)))
 }
 
-// A rollback of a machine may bring a server of 0.11.0 back, which would take any other proof for a forgery.
-func TestMarksStayReadableForOlderServers(t *testing.T) {
+// A stored watermark may have only the first proof.
+func TestFirstProofIgnoresTheRoster(t *testing.T) {
 	t.Parallel()
 	s := startOwn(t, own(t, t.TempDir()), Options{})
 	v := makeVolume(t, s)

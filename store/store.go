@@ -121,20 +121,21 @@ func (s *Store) connect(o etcd.Options) {
 func (s *Store) Run(ctx context.Context) error {
 	ctx = clientv3.WithRequireLeader(ctx)
 	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() error { return s.rollback.Establish(ctx) })
 	g.Go(func() error { return s.etcd.Run(ctx) })
 	g.Go(func() error { return s.feedView(ctx) })
 	g.Go(func() error { return s.probeView(ctx) })
-	g.Go(func() error { return s.lead(ctx) })
-	g.Go(func() error { return s.maintainJournal(ctx) })
 	g.Go(func() error { return s.watchHealth(ctx) })
-	g.Go(func() error { return s.advancePeriods(ctx) })
-	g.Go(func() error { return s.shareActivity(ctx) })
-	g.Go(func() error { return s.keepSchema(ctx) })
-	g.Go(func() error { return s.jobs.SweepJobs(ctx) })
-	g.Go(func() error { return s.sweepDownloads(ctx) })
-	if !s.markOnly {
-		g.Go(func() error { return s.publications.TendPublications(ctx, s.opts.MaxLag) })
+	if s.awaitAdmission(ctx) == nil { // the others write
+		g.Go(func() error { return s.rollback.Establish(ctx) })
+		g.Go(func() error { return s.lead(ctx) })
+		g.Go(func() error { return s.maintainJournal(ctx) })
+		g.Go(func() error { return s.advancePeriods(ctx) })
+		g.Go(func() error { return s.shareActivity(ctx) })
+		g.Go(func() error { return s.jobs.SweepJobs(ctx) })
+		g.Go(func() error { return s.sweepDownloads(ctx) })
+		if !s.markOnly {
+			g.Go(func() error { return s.publications.TendPublications(ctx, s.opts.MaxLag) })
+		}
 	}
 	err := g.Wait()
 	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
@@ -149,6 +150,9 @@ func (s *Store) View() *View { return s.view }
 // Ready returns nil if the cluster's identity is known and the view is not older than
 // Options.MaxLag. Otherwise the error says what is missing, and is ErrUnavailable.
 func (s *Store) Ready() error {
+	if err := s.view.Filled(); err != nil {
+		return err
+	}
 	if s.rollback.Known() == nil {
 		return fmt.Errorf("%w: the cluster's identity has not been read yet", ErrUnavailable)
 	}

@@ -101,7 +101,7 @@ func (s *Store) SetOperatorLimits(ctx context.Context, l OperatorLimits, ifMatch
 	}
 	return s.setPlanner(ctx, ifMatch, JournalOperatorLimits, detail, func(rec *schema.PlannerRecord) bool {
 		next := l
-		next.MaxImbalancePercent = cmp.Or(l.MaxImbalancePercent, rec.Limits.MaxImbalancePercent) // older clients don't know it
+		next.MaxImbalancePercent = cmp.Or(l.MaxImbalancePercent, rec.Limits.MaxImbalancePercent)
 		next.MaxFillPercent = cmp.Or(l.MaxFillPercent, rec.Limits.MaxFillPercent)
 		changed := rec.Limits != next
 		rec.Limits = next

@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"sort"
+	"sync/atomic"
 	"time"
 
 	"github.com/gravenio/graven/internal/wait"
@@ -26,11 +27,12 @@ type View struct {
 	publications *publications.View
 	protection   *protection.View
 
-	grown     wait.Signal // the journal exceeds its limits
-	stalled   wait.Signal // the watch lags behind etcd
-	bounds    func(journalClass) (entries, bytes int)
-	schemaDue wait.Signal // the cluster's record needs another schema version
-	t         *tables
+	grown   wait.Signal // the journal exceeds its limits
+	stalled wait.Signal // the watch lags behind etcd
+	bounds  func(journalClass) (entries, bytes int)
+	t       *tables
+
+	isAdmitted atomic.Bool // see admit
 }
 
 func newView(maxLag time.Duration) *View {
@@ -42,7 +44,7 @@ func newView(maxLag time.Duration) *View {
 		jobs:         &jobs.View{View: core},
 		publications: &publications.View{View: core},
 		protection:   &protection.View{View: core},
-		grown:        wait.NewSignal(), stalled: wait.NewSignal(), schemaDue: wait.NewSignal(),
+		grown:        wait.NewSignal(), stalled: wait.NewSignal(),
 	}
 	return v.show(newTables())
 }
@@ -76,9 +78,13 @@ func (v *View) Lag() time.Duration {
 }
 
 // Filled returns nil once the view has shown etcd's data. Before that it is empty, which says
-// nothing about the cluster; the error is ErrUnavailable.
+// nothing about the cluster. It also fails while a starting server waits for the upgrade of programs that are too old.
+// The error is ErrUnavailable.
 func (v *View) Filled() error {
-	return v.core.Filled()
+	if err := v.core.Filled(); err != nil {
+		return err
+	}
+	return v.admit()
 }
 
 // WaitRevision blocks until the view shows rev or a later revision. If ctx

@@ -42,7 +42,7 @@ func (t *tables) set(e etcd.Entry, now time.Time) error {
 			t.refresh(id)
 		})
 	case schema.TableLogs:
-		return loadGuarded(t, e, func(rec *schema.LogRecord) {
+		return view.Load(e, func(rec *schema.LogRecord) {
 			t.setLog(id, rec, e.ModRevision)
 			t.publications.NoteRoute(view.VolumeOfLogName(rec.Name))
 		})
@@ -55,7 +55,7 @@ func (t *tables) set(e etcd.Entry, now time.Time) error {
 			}
 		})
 	case schema.TableVolumes:
-		return loadGuarded(t, e, func(rec *schema.VolumeRecord) {
+		return view.Load(e, func(rec *schema.VolumeRecord) {
 			t.setVolume(id, rec, e.ModRevision)
 			t.Volumes[id].Created = e.CreateRevision
 			t.logChanged(rec.LogID)
@@ -83,7 +83,7 @@ func (t *tables) set(e etcd.Entry, now time.Time) error {
 	case schema.TableVolumeReports:
 		return view.Load(e, func(rec *schema.VolumeReportRecord) { t.setVolumeReport(id, &rec.VolumeReport, now) })
 	case schema.TableSnapshots:
-		return loadGuarded(t, e, func(rec *schema.SnapshotsRecord) { t.changeSnapshots(id, func(r *snapshotRow) { r.base = rec }) })
+		return view.Load(e, func(rec *schema.SnapshotsRecord) { t.changeSnapshots(id, func(r *snapshotRow) { r.base = rec }) })
 	case schema.TableSnapshotChanges:
 		return view.Load(e, func(rec *schema.SnapshotChangesRecord) {
 			t.changeSnapshots(id, func(r *snapshotRow) { r.changes = rec })
@@ -91,9 +91,9 @@ func (t *tables) set(e etcd.Entry, now time.Time) error {
 	case schema.TableSnapshotTasks:
 		return view.Load(e, func(rec *schema.SnapshotTaskRecord) { t.setSnapshotTask(id, rec, e.CreateRevision) })
 	case schema.TableClones:
-		return loadGuarded(t, e, func(rec *schema.CloneRecord) { t.setClone(id, rec) })
+		return view.Load(e, func(rec *schema.CloneRecord) { t.setClone(id, rec) })
 	case schema.TableHosts:
-		return loadGuarded(t, e, func(rec *schema.HostsRecord) {
+		return view.Load(e, func(rec *schema.HostsRecord) {
 			t.volumeRow(id).Hosts = rec
 			t.publications.NoteRoute(id)
 			t.Wake(id)
@@ -102,9 +102,8 @@ func (t *tables) set(e etcd.Entry, now time.Time) error {
 		volumeID, _, _ := strings.Cut(id, "/")
 		t.Wake(volumeID)
 	case schema.TableRetired:
-		return loadGuarded(t, e, func(rec *schema.RetiredRecord) { t.Retired[id] = rec })
+		return view.Load(e, func(rec *schema.RetiredRecord) { t.Retired[id] = rec })
 	case schema.TableDisks, schema.TableDiskChanges, schema.TableCopies, schema.TableUnneeded:
-		t.schema.guarded = t.schema.guarded || table == schema.TableCopies // see needsGuard
 		return t.copies.Set(table, id, e)
 	case schema.TableTasks:
 		return view.Load(e, func(rec *schema.TaskRecord) { t.setTask(id, rec, e.ModRevision) })
@@ -126,7 +125,7 @@ func (t *tables) set(e etcd.Entry, now time.Time) error {
 		})
 	case schema.TableCluster:
 		return view.Load(e, func(rec *schema.ClusterRecord) {
-			t.Generation, t.schema.cluster, t.schema.mod = rec.Generation, rec, e.ModRevision
+			t.Generation, t.clusterSchema = rec.Generation, rec.V
 			t.publications.NoteAllRoutes()
 		})
 	case schema.TableJournal:

@@ -94,7 +94,6 @@ func (v *View) replace(t *tables, rev int64, ended <-chan struct{}) bool {
 	t.inherit(v.t)
 	v.show(t)
 	v.noteGrowth()
-	v.noteSchema()
 	return true
 }
 
@@ -171,7 +170,6 @@ func (v *View) apply(resp *clientv3.WatchResponse) error {
 		}
 	}
 	v.noteGrowth()
-	v.noteSchema()
 	if n := len(resp.Events); n > 0 {
 		v.core.Changed = resp.Events[n-1].Kv.ModRevision
 		v.core.Advance(v.core.Changed)

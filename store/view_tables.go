@@ -46,9 +46,9 @@ type tables struct {
 	growth          map[string]schema.GrowthRecord // by volume ID
 	changes         []*Changes
 	// taskIDs has the IDs of all tasks, including removals of condemned replicas, sorted.
-	taskIDs    btree.Set[string]
-	plannerMod int64
-	schema     schemaRow
+	taskIDs       btree.Set[string]
+	plannerMod    int64
+	clusterSchema int // the schema version of the cluster's record
 }
 
 func newTables() *tables {

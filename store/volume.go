@@ -6,6 +6,7 @@ import (
 	"github.com/gravenio/graven/store/history"
 	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/internal/view"
 	"github.com/gravenio/graven/volume/hostlist"
 )
 
@@ -37,6 +38,9 @@ const (
 
 // VolumeStore is the object store that holds a volume's data after the data has left the log.
 type VolumeStore = schema.VolumeStore
+
+// UnfinishedImport is an import that is running or was interrupted.
+type UnfinishedImport = view.UnfinishedImport
 
 // Volume is a block volume in the view.
 type Volume struct {

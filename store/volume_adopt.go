@@ -102,10 +102,6 @@ func (s *Store) beginAdoption(ctx context.Context, v *volumeCreation, a *Adoptio
 	if err := a.check(mostOrigins); err != nil {
 		return err
 	}
-	if a.InitialFormat == schema.StagedFormat && !s.view.copies.AllReadStaged() {
-		return refuse.Invalid("adopt.initial_format", "is %d, which needs 0.10.0 or later on all agents and API "+
-			"servers, without --allow-downgrade", a.InitialFormat)
-	}
 	v.id, v.adopt, v.rec.Adopted = a.VolumeID, a, true
 	v.rec.SetFormat(a.InitialFormat)
 	v.rec.Compressed = a.Compressed
@@ -146,9 +142,6 @@ func (s *Store) readUnknown(ctx context.Context, id string) (int64, error) {
 
 // addAdopted adds the comparisons and writes for the copies of an adopted volume, and for its origins.
 func (s *Store) addAdopted(ctx context.Context, tx *txn.Txn, v *volumeCreation, generation uint64) error {
-	if err := s.view.core.RequireLevel(view.ClonesLevel); err != nil {
-		return err
-	}
 	rev, err := s.readUnknown(ctx, v.id)
 	if err != nil {
 		return err
@@ -239,9 +232,6 @@ func (s *Store) adoptObjects(ctx context.Context, c *adoptionChange, v *volumeCr
 	if set.Include(all); len(set.Parts) >= partid.MaxParts {
 		return refuse.As(ErrConflict, "volume %s has more than %d parts: remove its empty copies with `graven store "+
 			"remove`", id, partid.MaxParts)
-	}
-	if err := s.view.copies.CheckServersFor(&set); err != nil {
-		return err
 	}
 	daemons := txn.Unguarded()
 	found, err := s.copies.Remaining(ctx, daemons, set.Copies)

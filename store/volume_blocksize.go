@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"strings"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
@@ -12,7 +11,6 @@ import (
 	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
-	"github.com/gravenio/graven/store/internal/view"
 )
 
 const (
@@ -25,20 +23,9 @@ func putBlockSize(volumeID string, bytes int) clientv3.Op {
 	return txn.Put(schema.PrefixBlockSizes+volumeID, schema.BlockSizeRecord{Header: schema.NewHeader(), Bytes: bytes})
 }
 
-// checkBlockSize refuses an invalid size, and any size that some running API server would not pass
-// on to gateways.
-func (v *View) checkBlockSize(bytes int) error {
-	if bytes == VolumeBlock {
-		return nil
-	}
-	if bytes != newBlockSize {
+func checkBlockSize(bytes int) error {
+	if bytes != VolumeBlock && bytes != newBlockSize {
 		return refuse.Invalid("block_size_bytes", "must be %d or %d, not %d", newBlockSize, VolumeBlock, bytes)
-	}
-	v.core.RLock()
-	defer v.core.RUnlock()
-	if older := v.t.ServersBelow(view.BlockSizesLevel); len(older) > 0 {
-		return fmt.Errorf("%w, or with --allow-downgrade: %s; blocks have %d bytes until they are upgraded to 0.7.0 "+
-			"or later", ErrOlderServers, strings.Join(older, ", "), VolumeBlock)
 	}
 	return nil
 }
@@ -47,22 +34,20 @@ func (v *View) checkBlockSize(bytes int) error {
 func (s *Store) firstBlockSize(ctx context.Context, v *volumeCreation) (int, error) {
 	switch {
 	case v.blockSize != 0:
-		return v.blockSize, s.view.checkBlockSize(v.blockSize)
+		return v.blockSize, checkBlockSize(v.blockSize)
 	case v.rec.Origin != nil:
 		return s.records.ReadBlockSize(ctx, v.rec.Origin.VolumeID)
-	case s.view.checkBlockSize(newBlockSize) == nil:
-		return newBlockSize, nil
 	}
-	return VolumeBlock, nil
+	return newBlockSize, nil
 }
 
 // SetBlockSize changes the logical block size with which a volume is attached from now on. Its
 // clones keep theirs.
 //
-// Errors: ErrInvalid; ErrNotFound; ErrForeignLog; ErrOlderServers; ErrLogInUse, as an InUseError,
-// because a gateway reads the size when it opens the volume; ErrConflict; ErrUnavailable.
+// Errors: ErrInvalid; ErrNotFound; ErrForeignLog; ErrLogInUse, as an InUseError, because a gateway reads the size when
+// it opens the volume; ErrConflict; ErrUnavailable.
 func (s *Store) SetBlockSize(ctx context.Context, idOrName string, bytes int) error {
-	if err := s.view.checkBlockSize(bytes); err != nil {
+	if err := checkBlockSize(bytes); err != nil {
 		return err
 	}
 	return s.db.Run(ctx, "set the block size of volume "+idOrName, func(ctx context.Context, tx *txn.Txn) error {

@@ -44,7 +44,7 @@ func TestBlockSize(t *testing.T) {
 	}
 }
 
-// A volume of an earlier release has no record of its block size.
+// A stored volume may have no record of its block size.
 func TestBlockSizeOfAnOlderVolume(t *testing.T) {
 	t.Parallel()
 	s := shared.store

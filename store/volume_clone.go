@@ -35,9 +35,6 @@ type Clone = view.Clone
 // addClone completes the record of a clone, and adds the comparisons and writes that keep its origin
 // from being deleted.
 func (s *Store) addClone(ctx context.Context, tx *txn.Txn, v *volumeCreation) error {
-	if err := s.view.core.RequireLevel(view.ClonesLevel); err != nil {
-		return err
-	}
 	parent, err := s.records.ReadForSnapshot(ctx, v.from.Volume)
 	if err != nil {
 		return err

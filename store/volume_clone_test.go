@@ -239,16 +239,3 @@ func cloneRaces() []race {
 		}},
 	}
 }
-
-// Only a gateway that knows that its volume is a clone opens the log, and an agent that recovers it.
-func TestCloneNeedsNewGateway(t *testing.T) {
-	t.Parallel()
-	s := shared.store
-	v, _ := withSnapshot(t, s)
-	log := makeClone(t, s, v).Log.LogID
-	if _, err := s.OpenLog(t.Context(), OpenLogRequest{Log: log, Host: "h", Volume: true}); !errors.Is(err, ErrInvalid) || !strings.Contains(err.Error(), "is a clone") {
-		t.Errorf("a gateway of the release before: %v", err)
-	}
-	open(t, s, log, func(r *OpenLogRequest) { r.Recovering = true })
-	open(t, s, log, asGateway)
-}

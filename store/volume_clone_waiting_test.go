@@ -11,12 +11,7 @@ import (
 	"github.com/gravenio/graven/store/internal/view"
 )
 
-func olderCommand(r *OpenLogRequest) { r.Volume, r.Clone, r.Name = true, true, view.CommandName }
-
-func newerCommand(r *OpenLogRequest) {
-	olderCommand(r)
-	r.KeepsClones = true
-}
+func asCommand(r *OpenLogRequest) { r.Volume, r.Name = true, view.CommandName }
 
 func idleWithSnapshot(t *testing.T, s *Store) *Volume {
 	t.Helper()
@@ -85,34 +80,9 @@ func TestInterruptedDeletion(t *testing.T) {
 		answered(cloning(ctx, s, cloneReq(t, s, v)), ErrConflict)); err != nil {
 		t.Fatal(err)
 	}
-	if err := s.ReportSnapshots(ctx, v.VolumeID, ref(open(t, s, v.Log.LogID, newerCommand)), listed(1, r.Snapshots...)); err != nil {
+	if err := s.ReportSnapshots(ctx, v.VolumeID, ref(open(t, s, v.Log.LogID, asCommand)), listed(1, r.Snapshots...)); err != nil {
 		t.Fatal(err)
 	}
-	makeClone(t, s, v)
-}
-
-// A command that would not announce a deletion and a waiting clone exclude each other, unless the command only holds snapshots or takes tasks.
-func TestOlderCommandsAndWaitingClones(t *testing.T) {
-	t.Parallel()
-	s, ctx := shared.store, t.Context()
-	must := func(errs ...error) {
-		t.Helper()
-		if err := errors.Join(errs...); err != nil {
-			t.Fatal(err)
-		}
-	}
-	v := idleWithSnapshot(t, s)
-	w := ref(open(t, s, v.Log.LogID, olderCommand))
-	must(answered(cloning(ctx, s, cloneReq(t, s, v)), ErrConflict))
-	export := announced(s, v, 1)
-	export.Deleting, export.Waits = nil, true
-	must(s.ReportSnapshots(ctx, v.VolumeID, w, export))
-	c := makeClone(t, s, v)
-	must(s.CloseLog(ctx, w), answered(openOn(ctx, s, v, olderCommand), ErrConflict), s.CloseLog(ctx, ref(open(t, s, v.Log.LogID, newerCommand))))
-
-	open(t, s, c.Log.LogID, olderCommand)
-	must(answered(openOn(ctx, s, v, olderCommand), ErrConflict)) // another process
-	open(t, s, v.Log.LogID, olderCommand)
 	makeClone(t, s, v)
 }
 
@@ -134,15 +104,5 @@ func waitingCloneRaces() []race {
 			v, _ := withSnapshot(t, s)
 			return v, func() error { return askToDelete(t.Context(), s, v) }
 		})},
-		{"CreateLog", "an older command opens its origin", schema.TableWriters, refused(func(t *testing.T) (*Volume, func() error) {
-			v := idleWithSnapshot(t, s)
-			return v, func() error { return openOn(t.Context(), s, v, olderCommand) }
-		})},
-		{"OpenLog", "cloned under an older command", schema.TableClones, func(t *testing.T, p *plan) error {
-			v := idleWithSnapshot(t, s)
-			r := cloneReq(t, s, v)
-			p.before = func() error { return cloning(t.Context(), s, r) }
-			return answered(openOn(p.in(t.Context()), shared.edges, v, olderCommand), ErrConflict)
-		}},
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"testing"
 	"time"
 
@@ -17,82 +16,21 @@ import (
 
 func errorOnly[T any](_ T, err error) error { return err }
 
-func asCompressing(r *OpenLogRequest) { r.ClientLevel = schema.CompressedLevel }
-
-// newCompressingDisks returns a cluster whose two agents know compression.
-func newCompressingDisks(t *testing.T, o Options) *fillingDisks {
-	f := newFillingDisks(t, o)
-	f.release = "0.12.0"
-	for i := range 2 {
-		f.add(100 << 30)
-		f.disks[i].ClientLevel = schema.CompressedLevel
-		report(t, f.s, f.disks[i])
-	}
-	return f
-}
-
-func TestCompressionWaitsForOlderPrograms(t *testing.T) {
-	t.Parallel()
-	old := newFillingDisks(t, Options{}, 100, 100).s
-	v, _ := firstOpen(t, old)
-	request := onDisks(t, old)
-	request.Compress = new(true)
-	check(t, answered(old.SetCompress(t.Context(), v.Name, true), ErrOlderServers),
-		answered(errorOnly(old.CreateVolume(t.Context(), request)), ErrOlderServers),
-		old.SetCompress(t.Context(), v.Name, false))
-
-	s := newCompressingDisks(t, Options{}).s
-	v, _ = firstOpen(t, s, asStaging)
-	w := open(t, s, v.Log.LogID, asGateway, asStaging)
-	check(t, answered(s.SetCompress(t.Context(), v.Name, true), ErrConflict))
-	if version := recordedCluster(t, s).V; version >= schema.Release12Version {
-		t.Errorf("a refusal has raised the cluster's record to %d", version)
-	}
-	check(t, s.CloseLog(t.Context(), ref(w)), s.SetCompress(t.Context(), v.Name, true),
-		equal("version", recordedCluster(t, s).V, schema.Release12Version))
-}
-
-func TestCompressedVolumeRefusesOlderPrograms(t *testing.T) {
-	t.Parallel()
-	f := newCompressingDisks(t, Options{})
-	s, ctx := f.s, t.Context()
-	v, _ := firstOpen(t, s, asCompressing)
-	other, _ := firstOpen(t, s, asCompressing)
-	w := open(t, s, v.Log.LogID, asGateway, asCompressing)
-	check(t, s.SetCompress(ctx, v.Name, true), s.SetCompress(ctx, v.Name, false)) // the objects may stay compressed
-
-	const level = schema.StagedLevel
-	f.disks[0].ClientLevel = level
-	takeover := OpenLogRequest{Log: v.Log.LogID, Volume: true, Takeover: true, ClientLevel: level}
-	for what, err := range map[string]error{
-		"gateway": errorOnly(s.OpenLog(ctx, takeover)),
-		"reader":  errorOnly(s.ChangeCopies(ctx, v.Name, ChangeCopiesRequest{ClientLevel: level})),
-		"agent":   errorOnly(s.ReportDisk(ctx, f.disks[0])),
-		"host":    s.View().CheckClientLevel(v.Name, level),
-	} {
-		if err == nil || !strings.Contains(err.Error(), "compressed data") {
-			t.Errorf("an older %s: %v", what, err)
-		}
-	}
-	check(t, s.CloseLog(ctx, ref(w))) // it was not fenced
-	open(t, s, other.Log.LogID, asGateway, asStaging)
-}
-
 func TestReportMarksAVolumeThatEtcdTakesForPlain(t *testing.T) {
 	t.Parallel()
 	for _, found := range []Compression{{SavedBytes: 1 << 20}, {Examined: true}} {
-		s := newCompressingDisks(t, Options{}).s
-		v, _ := firstOpen(t, s, asCompressing)
-		w := open(t, s, v.Log.LogID, asGateway, asCompressing)
-		check(t, s.ReportVolume(t.Context(), v.Name, ref(w), VolumeReport{StoredBytes: 1 << 20, Compression: found}),
-			answered(s.View().CheckClientLevel(v.Name, schema.StagedLevel), ErrInvalid),
-			equal("version", recordedCluster(t, s).V, schema.Release12Version))
+		s := newFillingDisks(t, Options{}, 100, 100).s
+		v, _ := firstOpen(t, s)
+		w := open(t, s, v.Log.LogID, asGateway)
+		check(t, s.ReportVolume(t.Context(), v.Name, ref(w), VolumeReport{StoredBytes: 1 << 20, Compression: found}))
+		rec, _ := recordIn[schema.VolumeRecord](t, s, schema.PrefixVolumes+v.VolumeID)
+		check(t, equal("compressed", rec.Compressed, true))
 	}
 }
 
 func TestClusterCompressesNewVolumes(t *testing.T) {
 	t.Parallel()
-	s := newCompressingDisks(t, Options{CompressVolumes: true}).s
+	s := newFillingDisks(t, Options{CompressVolumes: true}, 100, 100).s
 	keys := func(context.Context, string, OriginKeys) (*VolumeKeys, error) {
 		return &VolumeKeys{MasterKey: "k", Sealed: "c", Digest: "d"}, nil
 	}
@@ -117,11 +55,11 @@ func TestClusterCompressesNewVolumes(t *testing.T) {
 // An idle volume gets one job, after a while, and that job keeps no other job out.
 func TestIdleVolumeIsCompressedByAJobThatYields(t *testing.T) {
 	t.Parallel()
-	f := newCompressingDisks(t, Options{})
+	f := newFillingDisks(t, Options{}, 100, 100)
 	s, ctx := f.s, t.Context()
 	v, first := f.volume(1 << 30)
 	check(t, s.CloseLog(ctx, first.Writer))
-	w := open(t, s, v.Log.LogID, asGateway, asCompressing, func(r *OpenLogRequest) { r.Name = view.CommandName })
+	w := open(t, s, v.Log.LogID, asGateway, func(r *OpenLogRequest) { r.Name = view.CommandName })
 	check(t, s.ReportVolume(ctx, v.Name, ref(w), VolumeReport{StoredBytes: 1 << 30, FormatVersion: 2}))
 	ended := make(chan struct{})
 	close(ended)
@@ -159,7 +97,7 @@ type idleVolumes struct {
 }
 
 func newIdleVolumes(t *testing.T) *idleVolumes {
-	f := newCompressingDisks(t, Options{})
+	f := newFillingDisks(t, Options{}, 100, 100)
 	ended := make(chan struct{})
 	close(ended)
 	check(t, errorOnly(f.s.ClaimJob(t.Context(), ClaimJobRequest{
@@ -288,18 +226,6 @@ func TestCompactionDelaysNoDefaultPolicy(t *testing.T) {
 	n := &nights{s: s}
 	check(t, equal("policies without a job", n.policiesOf(control), "usual"),
 		equal("policies beside a compaction", n.policiesOf(busy), "usual"))
-}
-
-func TestClusterCreatesVolumesBeforeItCanCompress(t *testing.T) {
-	t.Parallel()
-	s := newFillingDisks(t, Options{CompressVolumes: true}, 100, 100).s // its agents are older
-	v, err := s.CreateVolume(t.Context(), onDisks(t, s))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if version := recordedCluster(t, s).V; v.Compress != nil || version >= schema.Release12Version {
-		t.Errorf("the volume has the option %v, and the cluster's record has the version %d", v.Compress, version)
-	}
 }
 
 // A job that has met an outage of the store leaves the data stuck.

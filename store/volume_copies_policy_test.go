@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	caller "github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/store/internal/copies"
 	"github.com/gravenio/graven/store/internal/schema"
 )
@@ -35,31 +36,18 @@ func TestSetCopyPolicy(t *testing.T) {
 	f := newFillingDisks(t, Options{}, 100, 100)
 	s, ctx := f.s, t.Context()
 	v, r := f.volume(1 << 30)
-	if err := s.SetCopyPolicy(ctx, v.Name, CopyPolicy{Copies: 3}); !errors.Is(err, ErrConflict) {
-		t.Errorf("beside an older gateway: %v", err)
-	}
 	check(t, s.CloseLog(ctx, r.Writer))
 	if err := s.SetCopyPolicy(ctx, v.Name, CopyPolicy{Copies: 3}); !errors.As(err, new(*NoDiskError)) {
 		t.Errorf("on two hosts: %v", err)
 	}
 	f.add(100 << 30)
 	check(t, s.SetCopyPolicy(ctx, v.Name, CopyPolicy{Copies: 3}))
-	if asked := slices.Concat(report(t, s, f.disks[0]).Tend, report(t, s, f.disks[1]).Tend); len(asked) > 0 || len(s.View().WeakCopies()) != 1 {
-		t.Errorf("older agents repair %v; degraded: %v", asked, s.View().WeakCopies())
+	asked := slices.Concat(report(t, s, f.disks[0]).Tend, report(t, s, f.disks[1]).Tend)
+	if len(asked) != 1 || len(s.View().WeakCopies()) != 1 {
+		t.Errorf("agents repair %v; degraded: %v", asked, s.View().WeakCopies())
 	}
-	if f.disks[1].ClientLevel = 1; len(report(t, s, f.disks[1]).Tend) != 1 {
-		t.Error("no agent adds the copy")
-	}
-	if _, err := s.OpenLog(ctx, OpenLogRequest{Log: v.Log.LogID, Volume: true}); err == nil || !strings.Contains(err.Error(), "upgrade it") {
-		t.Fatalf("an older gateway opens the volume: %v", err)
-	}
-	r.Writer, r.Add = ref(open(t, s, v.Log.LogID, asGateway, func(r *OpenLogRequest) { r.ClientLevel = 1 })), true
-	for level, want := range []error{ErrInvalid, ErrConflict} { // the request was made for two copies
-		r.ClientLevel = level
-		if _, err := s.ChangeCopies(ctx, v.Name, r); !errors.Is(err, want) {
-			t.Errorf("level %d: %v, want %v", level, err, want)
-		}
-	}
+	r.Writer, r.Add = ref(open(t, s, v.Log.LogID, asGateway)), true
+	check(t, answered(errorOnly(s.ChangeCopies(ctx, v.Name, r)), ErrConflict)) // the request was made for two copies
 }
 
 // idleDiskVolume returns a closed volume in the shared etcd, with copies on the first two of three disks.
@@ -74,10 +62,17 @@ func idleDiskVolume(t *testing.T, s *Store) (*Volume, []ReportDiskRequest) {
 func copyPolicyRaces() []race {
 	s, three := shared.store, CopyPolicy{Copies: 3}
 	return []race{
-		{"SetCopyPolicy", "opened by an older gateway", schema.TableLogs, func(t *testing.T, p *plan) error {
+		{"SetCopyPolicy", "given to another", schema.TableLogs, func(t *testing.T, p *plan) error {
 			v, _ := idleDiskVolume(t, s)
-			p.before = opened(t, v.Log.LogID, asGateway)
-			return answered(shared.edges.SetCopyPolicy(p.in(t.Context()), v.VolumeID, three), ErrConflict)
+			giveTo := func(owner string) error { // without the volume's record, so that only the log's comparison stands
+				rec, e := recordOf[schema.LogRecord](t, schema.PrefixLogs+v.Log.LogID)
+				rec.Owner = owner
+				return byHand(t.Context(), e.Key, *rec)
+			}
+			check(t, giveTo("ann"))
+			p.before = func() error { return giveTo("bob") }
+			ann := as(t, "ann", caller.RoleClient)
+			return answered(shared.edges.SetCopyPolicy(p.in(ann), v.VolumeID, three), ErrForeignLog)
 		}},
 		{"SetCopyPolicy", "renamed meanwhile", schema.TableVolumes, func(t *testing.T, p *plan) error {
 			v, _ := idleDiskVolume(t, s)
@@ -88,16 +83,10 @@ func copyPolicyRaces() []race {
 		}},
 		{"SetCopyPolicy", "set meanwhile", schema.TableCopies, func(t *testing.T, p *plan) error {
 			v, _ := idleDiskVolume(t, s)
-			p.before = thirdCopyByOlderServer(t, v.VolumeID)
+			p.before = thirdCopyByHand(t, v.VolumeID)
 			err := shared.edges.SetCopyPolicy(p.in(t.Context()), v.VolumeID, CopyPolicy{Locality: new(false)})
 			set, _ := recordOf[schema.CopySetRecord](t, schema.PrefixCopies+v.VolumeID)
 			return errors.Join(err, equal("the wanted copies", set.Wanted(), 3))
-		}},
-		{"OpenLog", "a third copy wanted", schema.TableCopies, func(t *testing.T, p *plan) error {
-			v, _ := idleDiskVolume(t, s)
-			p.before = thirdCopyByOlderServer(t, v.VolumeID)
-			_, err := shared.edges.OpenLog(p.in(t.Context()), OpenLogRequest{Log: v.Log.LogID, Volume: true})
-			return answered(err, ErrInvalid)
 		}},
 		{"MoveCopy", "the other copy moves", schema.TableTasks, func(t *testing.T, p *plan) error {
 			v, ds := idleDiskVolume(t, s)
@@ -111,8 +100,8 @@ func copyPolicyRaces() []race {
 	}
 }
 
-// thirdCopyByOlderServer sets the count as a server of 0.10.0 does, which leaves the volume's record alone.
-func thirdCopyByOlderServer(t *testing.T, volume string) func() error {
+// thirdCopyByHand sets the count, and leaves the volume's record alone.
+func thirdCopyByHand(t *testing.T, volume string) func() error {
 	return func() error {
 		set, e := recordOf[schema.CopySetRecord](t, schema.PrefixCopies+volume)
 		set.Want(3)

@@ -27,7 +27,7 @@ type CreateVolumeRequest struct {
 	SizeBytes int64
 	Stores    []VolumeStore
 	// BlockSize is 512 or 4096. With 0, a clone inherits its origin's block size, and any other
-	// volume gets 512 unless older servers are running.
+	// volume gets 512 .
 	BlockSize int
 	// MinCopies is how many copies on store disks must have a write before the log is trimmed. With
 	// 0, a clone inherits its origin's value, and any other volume gets 1.
@@ -70,9 +70,8 @@ type CreateVolumeRequest struct {
 //
 // With the store ClusterStore, its copies are placed in the same transaction.
 //
-// Errors: those of CreateLog; ErrQuotaExceeded; NoDiskError and ErrOlderServers for ClusterStore; for a clone also
-// ErrNotFound, ErrForeignLog, ErrOlderServers, and ErrConflict if its origin or the snapshot is
-// being deleted, or a command of an older release has the origin open.
+// Errors: those of CreateLog; ErrQuotaExceeded; NoDiskError for ClusterStore; for a clone also ErrNotFound,
+// ErrForeignLog, and ErrConflict if its origin or the snapshot is being deleted.
 func (s *Store) CreateVolume(ctx context.Context, r CreateVolumeRequest) (*Volume, error) {
 	if err := r.check(); err != nil {
 		return nil, err
@@ -187,7 +186,7 @@ func (v *volumeCreation) addToLog(
 			return err
 		}
 	}
-	if err := s.addFirstCompression(ctx, tx, v); err != nil {
+	if err := s.addFirstCompression(v); err != nil {
 		return err
 	}
 	blockSize, err := s.firstBlockSize(ctx, v)

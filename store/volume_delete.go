@@ -135,9 +135,6 @@ func (r *OpenLogRequest) mayOpen(l *records.Log, owner *records.Volume) error {
 		return owner.LogError(l)
 	case r.Volume && !owner.Rec.DeletingSince.IsZero():
 		return fmt.Errorf("volume %s is being deleted: %w", owner.Rec.Name, ErrConflict)
-	case r.Volume && !r.Clone && owner.Rec.Origin != nil: // the gateway would mistake the clone for an empty disk
-		return refuse.Invalid("clone", "volume %s is a clone, and this gateway, or an API server that it has asked, "+
-			"is older than 0.4.0: upgrade it", owner.Rec.Name)
 	}
 	return nil
 }

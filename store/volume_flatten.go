@@ -13,9 +13,7 @@ import (
 	"github.com/gravenio/graven/store/internal/view"
 )
 
-// protectFlatten refuses a writer that would flatten a volume with clones. It must follow
-// protectWaitingClones. ReleaseOrigins checks again, because older servers know neither this rule
-// nor CheckNotFlattening.
+// protectFlatten refuses a writer that would flatten a volume with clones. ReleaseOrigins checks again.
 func (s *Store) protectFlatten(ctx context.Context, tx *txn.Txn, o *opening, l *records.Log, v *records.Volume) error {
 	if v == nil || o.req.Name != view.FlattenName || v.Rec.Origin == nil {
 		return nil

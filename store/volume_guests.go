@@ -1,16 +1,14 @@
 package store
 
 import (
-	"cmp"
 	"context"
 
 	"github.com/gravenio/graven/store/internal/records"
 	"github.com/gravenio/graven/store/internal/refuse"
-	"github.com/gravenio/graven/store/internal/view"
 )
 
 // Commands check for guests before they change or delete a volume's disk; see hostlist.List.User.
-// The checks in this file cover older commands, and guests that a command can't detect.
+// The check in this file covers guests that a command can't detect.
 
 // checkNoMigration returns an error while the gateway on the target of a live migration is running.
 // Its guest may be connected although no process has the log open. A migration begins only while a
@@ -26,13 +24,4 @@ func (s *Store) checkNoMigration(ctx context.Context, v *records.Volume) error {
 	return refuse.As(ErrConflict, "volume %s is being migrated from host %s to %s, so a guest may be connected to it: "+
 		"stop the guest and its gateways, then run `graven volume release %[1]s --hostname %[3]s`", v.Rec.Name,
 		h.List.Entries[0].Host, h.List.Entries[1].Host)
-}
-
-// protectMigration refuses an older command during a live migration, because such a command does
-// not say whether it changes the disk.
-func (s *Store) protectMigration(ctx context.Context, o *opening, v *records.Volume) error {
-	if v == nil || o.req.Name != view.CommandName || o.keepsClones {
-		return nil
-	}
-	return cmp.Or(s.publications.CheckNotPublished(ctx, v), s.checkNoMigration(ctx, v))
 }

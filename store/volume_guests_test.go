@@ -17,11 +17,11 @@ func TestTargetIsSpared(t *testing.T) {
 	source := ref(open(t, s, v.Log.LogID, onHost("h1", listHost(t, s, v, HostEnter, "h1"), false)))
 	h2 := listHost(t, s, v, HostJoin, "h2")
 	if err := errors.Join(s.ReportSnapshots(ctx, v.VolumeID, source, listed(1, snapshot("monday"))), answered(s.DeleteVolume(ctx, v.Name, 0, false), ErrLogInUse),
-		s.CloseLog(ctx, source), answered(s.DeleteVolume(ctx, v.Name, 0, false), ErrConflict), answered(openOn(ctx, s, v, olderCommand), ErrConflict)); err != nil {
+		s.CloseLog(ctx, source), answered(s.DeleteVolume(ctx, v.Name, 0, false), ErrConflict)); err != nil {
 		t.Fatal(err)
 	}
 	c := makeClone(t, s, v)
-	w := ref(open(t, s, v.Log.LogID, newerCommand))
+	w := ref(open(t, s, v.Log.LogID, asCommand))
 	err := errors.Join(s.ReportSnapshots(ctx, v.VolumeID, w, result(&SnapshotTask{TaskID: c.VolumeID, Kind: SnapshotHold}, "")), s.CloseLog(ctx, w))
 	_, refused := s.RetireVolume(ctx, v.Name, 0)
 	err = errors.Join(err, answered(refused, ErrConflict), s.ReleaseHost(ctx, v.Name, h2))
@@ -47,11 +47,12 @@ func TestRewritten(t *testing.T) {
 		}
 	}
 	var none SnapshotReport
-	after("a command that leaves the disk alone", false, none, newerCommand)
-	after("an import", true, none, newerCommand, func(r *OpenLogRequest) { r.Rewrites = true })
-	after("another command", true, none, olderCommand)
+	rewrites := func(r *OpenLogRequest) { r.Rewrites = true }
+	after("a command that leaves the disk alone", false, none, asCommand)
+	after("an import", true, none, asCommand, rewrites)
+	after("another command", true, none, asCommand)
 	after("a gateway", false, none, gateway)
-	after("a rollback by an older command", true, SnapshotReport{RolledBackTo: "monday"}, olderCommand)
+	after("a rollback", true, SnapshotReport{RolledBackTo: "monday"}, asCommand, rewrites)
 	if rec, _ := recordOf[schema.LogRecord](t, schema.PrefixLogs+v.Log.LogID); rec.RewrittenIn(rec.Generation + 1) {
 		t.Error("it counts after a restore of etcd")
 	}

@@ -28,7 +28,7 @@ type Handover struct {
 
 // PrepareHandover creates the successor of a volume's log.
 //
-// Errors: those of CreateLog and CommitHandover; ErrNameTaken if the log has a successor; ErrOlderServers.
+// Errors: those of CreateLog and CommitHandover; ErrNameTaken if the log has a successor.
 func (s *Store) PrepareHandover(ctx context.Context, h Handover, log CreateLogRequest) (*Log, error) {
 	if err := log.checkForVolume(); err != nil {
 		return nil, err
@@ -51,13 +51,7 @@ func (s *Store) addSuccessor(ctx context.Context, tx *txn.Txn, h *Handover, rec 
 	}
 	rec.Owner, rec.Groups, rec.EpochsFrom, rec.Succeeds = old.Rec.Owner, old.Rec.Groups, old.Rec.Epoch, old.ID
 	h.formerCapacity = old.Rec.CapacityBytes
-	return cmp.Or(s.admitHandover(ctx, txn.Unguarded(), v, rec), s.useHandovers(ctx, tx))
-}
-
-func (s *Store) useHandovers(ctx context.Context, tx *txn.Txn) error {
-	ctx, cancel := s.db.Deadline(ctx)
-	defer cancel()
-	return s.useRelease11(ctx, tx, "a change of a volume's log")
+	return s.admitHandover(ctx, txn.Unguarded(), v, rec)
 }
 
 // readForHandover reads a volume and its log for the log's writer.

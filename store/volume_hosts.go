@@ -49,15 +49,10 @@ type ListHostRequest struct {
 // ListHost adds a host to a volume's list of hosts.
 //
 // Errors: ErrInvalid; ErrNotFound; ErrForeignLog; ErrOtherHost; ErrNotServed, if there is no
-// gateway to join; ErrOlderServers, for a pinned entry; ErrConflict; ErrUnavailable.
+// gateway to join; ErrConflict; ErrUnavailable.
 func (s *Store) ListHost(ctx context.Context, idOrName string, r ListHostRequest) (*VolumeHosts, error) {
 	if err := r.check(); err != nil {
 		return nil, err
-	}
-	if r.Pin {
-		if err := s.view.core.RequireLevel(view.ClonesLevel); err != nil { // they let any host open the log
-			return nil, err
-		}
 	}
 	ctx, cancel := s.db.Deadline(ctx)
 	defer cancel()

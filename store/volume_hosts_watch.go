@@ -36,9 +36,8 @@ type VolumeHosts struct {
 	Rewritten bool `json:",omitempty"`
 	// Tenure names the last writer that may have changed the disk.
 	Tenure hostlist.Tenure `json:",omitzero"`
-	// Limits leave the Version as older servers compute it while they are zero.
-	Limits VolumeLimits `json:",omitzero"`
-	// Compress is the option. It is nil until a volume has compressed, for the same reason.
+	Limits VolumeLimits    `json:",omitzero"`
+	// Compress is the option. It is nil until a volume has compressed.
 	Compress *bool `json:",omitempty"`
 }
 
@@ -64,8 +63,8 @@ func publicHosts(h *records.Hosts) *VolumeHosts {
 	return out
 }
 
-// digest omits the fields that older servers don't know, so that all servers compute the same
-// version. These fields change only together with the writer.
+// digest omits the fields that change only together with the writer. The predecessor's servers must compute the same
+// version.
 func (h *VolumeHosts) digest() string {
 	known := *h
 	known.Entries, known.Rewritten, known.Tenure = slices.Clone(h.Entries), false, hostlist.Tenure{}

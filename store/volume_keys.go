@@ -42,12 +42,9 @@ func (s *Store) giveKeys(ctx context.Context, v *volumeCreation, r *CreateVolume
 	case err != nil:
 		return err
 	case v.rec.Keys == nil && jobs.WantsEncryption(ctx):
-		return refuse.Invalid("encrypt", "is in the job, and its owner has left it out: upgrade it to 0.10.0 or later")
+		return refuse.Invalid("encrypt", "is in the job, and its owner has left it out")
 	case v.rec.Keys == nil:
 		return nil
-	case !s.view.copies.AllReadStaged():
-		return refuse.As(ErrConflict,
-			"an encrypted volume needs 0.10.0 or later on all agents and API servers, without --allow-downgrade")
 	}
 	if r.Adopt == nil && v.from == nil {
 		v.rec.PartlyPlain = new(false)

@@ -1,7 +1,6 @@
 package store
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 
@@ -10,7 +9,6 @@ import (
 	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
-	"github.com/gravenio/graven/store/internal/view"
 )
 
 // VolumeLimits are the limits on a volume's clients. Gateways get them with the volume's hosts.
@@ -18,8 +16,7 @@ type VolumeLimits = schema.VolumeLimits
 
 // SetLimits replaces a volume's limits.
 //
-// Errors: ErrInvalid; ErrNotFound; ErrForeignLog; ErrOlderServers; ErrConflict, also while a gateway of an older
-// release serves the volume; ErrUnavailable.
+// Errors: ErrInvalid; ErrNotFound; ErrForeignLog; ErrConflict; ErrUnavailable.
 func (s *Store) SetLimits(ctx context.Context, idOrName string, to VolumeLimits) error {
 	if err := checkVolumeLimits(to); err != nil {
 		return err
@@ -37,16 +34,11 @@ func (s *Store) SetLimits(ctx context.Context, idOrName string, to VolumeLimits)
 			return refuse.As(ErrForeignLog, "only an admin may lock the limits of volume %s, or change locked limits",
 				h.Rec.Name)
 		}
-		if err := s.checkLimitsHold(h); err != nil && to != (VolumeLimits{}) {
-			return err
-		}
 		tx.Journal(s.records.EntryOfLog(h.Log, JournalEntry{
 			Kind: JournalVolumeLimits, Volume: h.Rec.Name,
 			Detail: fmt.Sprintf("to %s; before: %s", describeLimits(to), describeLimits(h.Limits)),
 		}))
-		if err := s.putLimits(ctx, tx, h.ID, to); err != nil {
-			return err
-		}
+		putLimits(tx, h.ID, to)
 		h.RaiseETag(tx)
 		return tx.Commit(ctx)
 	})
@@ -60,14 +52,6 @@ func checkVolumeLimits(l VolumeLimits) error {
 		return refuse.Invalid("burst_seconds", "needs a limit: add iops or bytes_per_second")
 	case none && l.Locked:
 		return refuse.Invalid("locked", "needs a limit: add iops or bytes_per_second")
-	}
-	return nil
-}
-
-func (s *Store) putLimits(ctx context.Context, tx *txn.Txn, volumeID string, l VolumeLimits) error {
-	tx.Put(schema.PrefixLimits+volumeID, schema.LimitsRecord{Header: schema.NewHeader(), VolumeLimits: l})
-	if l.Locked {
-		return s.useRelease11(ctx, tx, "a lock on limits")
 	}
 	return nil
 }
@@ -89,22 +73,14 @@ func (s *Store) addFirstLimits(ctx context.Context, tx *txn.Txn, v *volumeCreati
 				"leave the limits out", v.rec.Origin.Volume)
 		}
 	}
-	if to == none {
-		return nil
-	}
-	return cmp.Or(s.view.core.RequireLevel(view.LimitsLevel), s.putLimits(ctx, tx, v.id, to))
-}
-
-// checkLimitsHold returns an error if a running server or the volume's gateway would ignore limits.
-func (s *Store) checkLimitsHold(h *records.Hosts) error {
-	if err := s.view.core.RequireLevel(view.LimitsLevel); err != nil {
-		return err
-	}
-	if h.Log.User().Gateway && h.Log.Rec.WriterLevel < view.ThrottlingLevel {
-		return refuse.As(ErrConflict, "the gateway of volume %s is older than 0.10.0, "+
-			"and would ignore limits: upgrade and restart the gateway", h.Rec.Name)
+	if to != none {
+		putLimits(tx, v.id, to)
 	}
 	return nil
+}
+
+func putLimits(tx *txn.Txn, volumeID string, l VolumeLimits) {
+	tx.Put(schema.PrefixLimits+volumeID, schema.LimitsRecord{Header: schema.NewHeader(), VolumeLimits: l})
 }
 
 func describeLimits(l VolumeLimits) string {

@@ -19,7 +19,7 @@ import (
 //
 // Errors: those of CreateLog; ErrNotFound; ErrForeignLog; ErrPrecondition if the volume has another
 // log; ErrLogInUse, as an InUseError, while a writer's lease is valid; ErrConflict if the volume is
-// being deleted; ErrOlderServers.
+// being deleted.
 func (s *Store) ReplaceVolumeLog(ctx context.Context, idOrName, old string, log CreateLogRequest) (*Volume, error) {
 	if err := log.checkForVolume(); err != nil {
 		return nil, err
@@ -49,9 +49,6 @@ type logReplacement struct {
 func (r *logReplacement) replaceLog(
 	ctx context.Context, tx *txn.Txn, s *Store, newID string, rec *schema.LogRecord,
 ) error {
-	if err := s.view.core.RequireLevel(view.ClonesLevel); err != nil {
-		return err
-	}
 	v, err := s.records.ReadVolume(ctx, r.volumeID)
 	if err != nil {
 		return err

@@ -13,7 +13,6 @@ import (
 	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
-	"github.com/gravenio/graven/store/internal/view"
 )
 
 // maxFormer is how many of its former stores a volume remembers.
@@ -28,9 +27,8 @@ type FormerStore = schema.FormerStore
 // both stores, the destination last, until the gateway reports that the move has finished. During a
 // move, the volume can only be moved back. An idle volume moves when a gateway next opens it.
 //
-// Errors: ErrInvalid; ErrNotFound; ErrForeignLog; ErrOlderServers; NoDiskError for ClusterStore;
-// ErrGatewaySilent, if the gateway may still begin; ErrConflict, with the reason, also the
-// gateway's; ErrUnavailable.
+// Errors: ErrInvalid; ErrNotFound; ErrForeignLog; NoDiskError for ClusterStore; ErrGatewaySilent, if the gateway may
+// still begin; ErrConflict, with the reason, also the gateway's; ErrUnavailable.
 func (s *Store) MoveVolume(ctx context.Context, idOrName string, to VolumeStore) error {
 	if err := checkVolumeStore(&to, ""); err != nil {
 		return err
@@ -156,9 +154,6 @@ func (s *Store) changeStores(
 func (s *Store) beginMove(
 	ctx context.Context, tx *txn.Txn, v *records.Volume, l *records.Log, to VolumeStore,
 ) (*storeChange, error) {
-	if err := s.view.core.RequireLevel(view.ClonesLevel); err != nil {
-		return nil, err
-	}
 	if err := l.MayOwn(ctx); err != nil {
 		return nil, err
 	}
@@ -196,9 +191,6 @@ func (s *Store) beginMove(
 	var hints copies.PlacementHints
 	for _, r := range l.Rec.Replicas {
 		hints.Prefer = append(hints.Prefer, r.DaemonID)
-	}
-	if err := copies.CheckWriterLevel(l, v, &schema.CopySetRecord{WantedCopies: s.DefaultCopies()}); err != nil {
-		return nil, err
 	}
 	return change, s.copies.FirstCopies(ctx, tx, v.ID, nil, l.Rec.EmptyCopySet(), hints, ident.Generation)
 }

@@ -36,18 +36,11 @@ func newSpreadVolume(t *testing.T) *spreadVolume {
 	c.disks = withDisks(t, c.s, 4)
 	v, r := diskVolume(t, c.s, c.disks[:2]...)
 	c.v, c.w = v, r.Writer
-	if set := c.change(ChangeCopiesRequest{Part: partid.New(), Create: true}); len(set.Parts) > 0 || !strings.Contains(set.NoDisk, "older than 0.9.0") {
-		t.Fatalf("beside older agents: %+v", set)
-	}
-	for i := range c.disks {
-		c.disks[i].ClientLevel = schema.SpreadLevel
-		report(t, c.s, c.disks[i])
-	}
 	return c
 }
 
 func (c *spreadVolume) try(r ChangeCopiesRequest) (*CopySet, error) {
-	r.Writer, r.ClientLevel = c.w, schema.SpreadLevel
+	r.Writer = c.w
 	return c.s.ChangeCopies(c.t.Context(), c.v.VolumeID, r)
 }
 
@@ -115,9 +108,6 @@ func TestPartIsPendingUntilACopyIsComplete(t *testing.T) {
 	if len(v.Parts) != 2 || v.Copies[0].CopyID != p.Copies[0].CopyID || len(c.s.View().WeakCopies()) != 1 {
 		t.Errorf("the volume must show its degraded part: %+v", v)
 	}
-	if _, err := c.s.ChangeCopies(t.Context(), v.VolumeID, ChangeCopiesRequest{}); !errors.Is(err, ErrInvalid) {
-		t.Errorf("an older reader: %v", err)
-	}
 	if on := c.s.view.copies.VolumesOn(p.Copies[0].DaemonID); len(on.Last) != 1 {
 		t.Errorf("the disk has the last complete copy of a part: %+v", on)
 	}
@@ -134,10 +124,6 @@ func TestRestoredRecordGetsItsPartsBack(t *testing.T) {
 		t.Errorf("a new part while the list may be old: %v", err)
 	}
 	set := c.change(ChangeCopiesRequest{})
-	older := ChangeCopiesRequest{Writer: c.w, Number: set.Number, Complete: copies.IDsOfCopies(set.Copies)}
-	if _, err := c.s.ChangeCopies(t.Context(), c.v.VolumeID, older); !errors.Is(err, ErrInvalid) {
-		t.Fatalf("an older gateway confirms the list: %v", err)
-	}
 	set = c.change(ChangeCopiesRequest{
 		Number: set.Number, Complete: copies.IDsOfCopies(set.Copies), Parts: []string{named}, Discover: true,
 	})

@@ -33,7 +33,10 @@ func (s *Store) ReportVolume(ctx context.Context, idOrName string, w WriterRef, 
 		}
 		hasForms := r.Compression.Examined || r.Compression.SavedBytes > 0
 		if hasForms && !v.Rec.Compressed { // etcd was restored to a time before the option
-			s.noteCompressed(ctx, tx, v)
+			rec := v.Rec
+			rec.Compressed = true
+			tx.If(v.Entry.Unchanged())
+			tx.Put(v.Entry.Key, rec)
 		}
 		tx.Put(key, schema.VolumeReportRecord{Header: schema.NewHeader(), VolumeReport: whole})
 		return tx.Commit(ctx)

@@ -25,7 +25,7 @@ type RetiredVolume = schema.RetiredVolume
 // volume's ID. ifMatch is the ModRevision that the volume must have, or 0.
 //
 // Errors: those of DeleteLog; ErrConflict if the volume has no clones, or its gateway does not yet
-// hold the snapshot of some clone; ErrOlderServers.
+// hold the snapshot of some clone.
 func (s *Store) RetireVolume(ctx context.Context, idOrName string, ifMatch int64) (*RetiredVolume, error) {
 	call, cancel := s.db.Deadline(ctx)
 	defer cancel()
@@ -73,9 +73,6 @@ func (s *Store) keepForClones(ctx context.Context, tx *txn.Txn, end *volumeDelet
 	v := end.Volume
 	if !v.Rec.DeletingSince.IsZero() {
 		return nil, fmt.Errorf("volume %s is being deleted: %w", v.Rec.Name, ErrConflict)
-	}
-	if err := s.view.core.RequireLevel(view.ClonesLevel); err != nil {
-		return nil, err
 	}
 	stored := txn.At[schema.CopySetRecord](schema.PrefixCopies + v.ID)
 	report := txn.At[schema.VolumeReportRecord](schema.PrefixVolumeReports + v.ID)

@@ -1,7 +1,6 @@
 package store
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -11,12 +10,8 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/gravenio/graven/internal/test/await"
-	"github.com/gravenio/graven/store/internal/etcd"
-	"github.com/gravenio/graven/store/internal/records"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
-	"github.com/gravenio/graven/store/internal/view"
 )
 
 // longList is a volume with many snapshots, and its gateway.
@@ -71,7 +66,7 @@ func (l *longList) isShownBy(s *Store) {
 	}
 }
 
-// whole returns the list as servers of the previous release read it.
+// whole returns the list without its delta.
 func (l *longList) whole() schema.SnapshotsRecord {
 	l.t.Helper()
 	es, _, err := l.s.db.Read(l.t.Context(), schema.PrefixSnapshots+l.v.VolumeID)
@@ -80,10 +75,6 @@ func (l *longList) whole() schema.SnapshotsRecord {
 		l.t.Fatal(err)
 	}
 	return rec
-}
-
-func (l *longList) isWhole() bool {
-	return slices.EqualFunc(l.whole().Snapshots, l.all, func(a, b Snapshot) bool { return a.SnapshotID == b.SnapshotID })
 }
 
 // written returns how many bytes about the volume's snapshots f adds to etcd's history.
@@ -109,38 +100,9 @@ func (l *longList) written(f func()) (n int) {
 	return 0
 }
 
-// guardedStore returns a server with an etcd of its own that refuses servers of the previous release, and a function that lets one come or go.
-func guardedStore(t *testing.T) (s *Store, e *Embedded, previous func(runs bool)) {
-	t.Helper()
-	e = own(t, t.TempDir())
-	s, stop, err := start(e, Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(stop)
-	previous = func(runs bool) {
-		t.Helper()
-		op, want := clientv3.OpDelete(schema.PrefixServers+"previous"), schema.GuardedVersion
-		if runs {
-			op, want = txn.Put(schema.PrefixServers+"previous",
-				schema.ServerRecord{Header: schema.NewHeader(), Level: view.ClonesLevel}), schema.Version
-		}
-		if err := handed(e.Client.Do(t.Context(), op)); err != nil {
-			t.Fatal(err)
-		}
-		await.Until(t, "the schema changes", func() bool { return recordedCluster(t, s).V == want })
-	}
-	if err := handed(e.Client.Do(t.Context(),
-		txn.Put(schema.PrefixRetired+"v", schema.RetiredRecord{Header: schema.NewHeader()}))); err != nil {
-		t.Fatal(err)
-	}
-	previous(false)
-	return s, e, previous
-}
-
 func TestLongListOfSnapshotsWritesLittle(t *testing.T) {
 	t.Parallel()
-	s, _, previous := guardedStore(t)
+	s := startOwn(t, own(t, t.TempDir()), Options{})
 	l := newLongList(t, s, MaxSnapshots)
 	list := len(schema.Encode(l.whole()))
 	const reports = 20
@@ -165,28 +127,14 @@ func TestLongListOfSnapshotsWritesLittle(t *testing.T) {
 	if n := l.written(rotate); n > list/4 {
 		t.Errorf("five snapshots in the place of the oldest have written %d bytes; the list has %d", n, list)
 	}
-	previous(true)
-	if n := l.written(busy); n > reports*400 {
-		t.Errorf("beside the previous release, %d reports have written %d bytes", reports, n)
-	}
 }
 
-// Servers of the previous release know only the whole list.
-func TestSnapshotsBesideThePreviousRelease(t *testing.T) {
+// Stored data may have a delta whose base was replaced.
+func TestObsoleteChangesOfSnapshotsAreIgnored(t *testing.T) {
 	t.Parallel()
-	s, e, previous := guardedStore(t)
+	e := own(t, t.TempDir())
+	s := startOwn(t, e, Options{})
 	l := newLongList(t, s, 100)
-	l.take()
-	l.report()
-	previous(true)
-	if !l.isWhole() {
-		t.Fatal("such a server is admitted, and does not see the newest snapshot")
-	}
-	l.all = l.all[1:]
-	if l.report(); !l.isWhole() {
-		t.Fatal("it does not see a deletion")
-	}
-
 	l.all[0].AloneBytes = 1
 	l.report()
 	l.take()
@@ -201,28 +149,14 @@ func TestSnapshotsBesideThePreviousRelease(t *testing.T) {
 	l.isShownBy(s)
 	l.all[1].AloneBytes = 3
 	l.report()
-
-	// It deletes the volume.
-	for _, op := range (&records.Volume{
-		ID:    l.v.VolumeID,
-		Entry: etcd.Entry{Key: schema.PrefixVolumes + l.v.VolumeID},
-	}).Records() {
-		if table, _ := schema.SplitKey(string(op.KeyBytes())); table == schema.TableVolumes || table == schema.TableSnapshots {
-			if err := handed(e.Client.Do(t.Context(), op)); err != nil {
-				t.Fatal(err)
-			}
-		}
-	}
-	previous(false)
-	if left, err := e.Client.Get(t.Context(), schema.Prefix+"snapshot", clientv3.WithPrefix()); err != nil || left.Count > 0 {
-		t.Errorf("left of the deleted volume: %v, %v", left, err)
-	}
+	l.isShownBy(s)
 }
 
 // Whatever changes, the server and one that starts later show the last report, and no older one replaces it.
 func TestChangesOfSnapshotsAddUp(t *testing.T) {
 	t.Parallel()
-	s, e, _ := guardedStore(t)
+	e := own(t, t.TempDir())
+	s := startOwn(t, e, Options{})
 	l := newLongList(t, s, 60)
 	rng := rand.New(rand.NewPCG(1, 2))
 	for range 80 {
@@ -253,31 +187,6 @@ func TestChangesOfSnapshotsAddUp(t *testing.T) {
 	l.isShownBy(later)
 }
 
-// unsettled has two servers without loops see a list with changes, and a server of the previous release that waits to be admitted.
-func unsettled(t *testing.T) (edge, other *Store) {
-	t.Helper()
-	edge, other = dueGuard(t)
-	if err := other.changeSchema(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	putAll(t, other,
-		txn.Put(schema.PrefixServers+"previous", schema.ServerRecord{
-			Header: schema.NewHeader(), Level: view.ClonesLevel,
-		}),
-		txn.Put(schema.PrefixSnapshots+"v", schema.SnapshotsRecord{
-			Header: schema.NewHeader(), Number: 1,
-			Snapshots: []Snapshot{snapshot("a")},
-		}), added(2))
-	return edge, other
-}
-
-// added writes changes of the list of unsettled.
-func added(number int64) clientv3.Op {
-	return txn.Put(schema.PrefixSnapshotChanges+"v", schema.SnapshotChangesRecord{
-		Header: schema.NewHeader(), BaseNumber: 1, Number: number, Added: []Snapshot{snapshot("b")},
-	})
-}
-
 func putAll(t *testing.T, s *Store, ops ...clientv3.Op) {
 	t.Helper()
 	if _, err := s.client.Txn(t.Context()).Then(ops...).Commit(); err != nil {
@@ -285,30 +194,9 @@ func putAll(t *testing.T, s *Store, ops ...clientv3.Op) {
 	}
 }
 
-// hasList checks the number of the list of unsettled.
-func hasList(t *testing.T, s *Store, number int64) error {
-	t.Helper()
-	es, _, err := s.db.Read(t.Context(), schema.PrefixSnapshots+"v", schema.PrefixSnapshotChanges+"v")
-	if err != nil {
-		return err
-	}
-	l, err := records.DecodeSnapshotList(es[0], es[1])
-	if err != nil {
-		return err
-	}
-	return equal("number", l.Number, number)
-}
-
 func snapshotChangeRaces() []race {
 	s := shared.store
-	settles := func(meanwhile ...clientv3.Op) func(*testing.T, *plan) error {
-		return func(t *testing.T, p *plan) error {
-			edge, other := unsettled(t)
-			p.before = func() error { putAll(t, other, meanwhile...); return nil }
-			return errors.Join(edge.mergeSnapshotChanges(p.in(t.Context()), "v"), hasList(t, other, 3))
-		}
-	}
-	// announce writes what a report would, also while the shared etcd admits older servers.
+	// announce writes what a report would for a long list.
 	announce := func(t *testing.T, v *Volume, w WriterRef) func() error {
 		return func() error {
 			base, _ := recordOf[schema.SnapshotsRecord](t, schema.PrefixSnapshots+v.VolumeID)
@@ -319,18 +207,6 @@ func snapshotChangeRaces() []race {
 		}
 	}
 	return []race{
-		{"settle snapshots", "more changes", schema.TableSnapshotChanges, settles(added(3))},
-		{
-			"settle snapshots", "a list of an older server", schema.TableSnapshots,
-			settles(txn.Put(schema.PrefixSnapshots+"v", schema.SnapshotsRecord{Header: schema.NewHeader(), Number: 3})),
-		},
-		{"change schema", "a snapshot is taken", schema.TableSnapshotChanges, func(t *testing.T, p *plan) error {
-			edge, other := unsettled(t)
-			putAll(t, other, clientv3.OpDelete(schema.PrefixSnapshotChanges+"v"))
-			_, err := edge.fillView(t.Context(), nil)
-			p.before = func() error { putAll(t, other, added(2)); return nil }
-			return errors.Join(err, edge.changeSchema(p.in(t.Context())), equal("version", recordedCluster(t, other).V, schema.GuardedVersion))
-		}},
 		{"ReportSnapshots", "newer changes arrive meanwhile", schema.TableSnapshotChanges, func(t *testing.T, p *plan) error {
 			v, w := withSnapshot(t, s)
 			p.before = announce(t, v, w)
@@ -338,31 +214,10 @@ func snapshotChangeRaces() []race {
 			rec, _ := recordOf[schema.SnapshotChangesRecord](t, schema.PrefixSnapshotChanges+v.VolumeID)
 			return errors.Join(err, equal("kept", rec != nil, true))
 		}},
-		{"ReportSnapshots", "an older server is admitted meanwhile", schema.TableCluster, func(t *testing.T, p *plan) error {
-			other, e, previous := guardedStore(t)
-			l := newLongList(t, other, 60)
-			edge, stop, err := startOn(edgeClient(e.Client, nil), e.Lease, Options{})
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer stop()
-			p.at = schema.TableSnapshotChanges
-			l.take()
-			p.before = func() error { previous(true); return nil }
-			return errors.Join(edge.ReportSnapshots(p.in(t.Context()), l.v.VolumeID, l.w, l.next()), equal("whole", l.isWhole(), true))
-		}},
 		{"CreateLog", "the deletion of its snapshot announced in a long list", schema.TableSnapshotChanges, func(t *testing.T, p *plan) error {
 			v, w := withSnapshot(t, s)
 			p.before = announce(t, v, w)
 			return answered(cloning(p.in(t.Context()), shared.edges, cloneReq(t, s, v)), ErrConflict)
 		}},
 	}
-}
-
-func lostOfSnapshotChanges() []lostAnswer {
-	return []lostAnswer{{action: "settle snapshots", servers: unsettled, stage: func(t *testing.T, s *Store) (lostCall, func() error) {
-		return func(ctx context.Context, s *Store) (any, error) { return nil, s.mergeSnapshotChanges(ctx, "v") }, func() error {
-			return errors.Join(hasList(t, s, 2), equal("writes", versionOf(t, s, schema.PrefixSnapshots+"v"), 2))
-		}
-	}}}
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
-	"github.com/gravenio/graven/store/internal/view"
 )
 
 // SnapshotReport is a gateway's report about the snapshots of its volume.
@@ -128,11 +127,8 @@ func (s *Store) trySnapshots(
 ) error {
 	before, task, clone, done := on.list, on.task, on.clone, on.task.Rec
 	after, size := r.apply(&before.SnapshotsRecord, l.Rec.Epoch, v.Rec.SizeBytes)
-	switch {
-	case size != v.Rec.SizeBytes: // older servers must see the new number
-		tx.Do(before.PutWhole(after)...)
-	case after != &before.SnapshotsRecord:
-		s.putSnapshots(tx, before, after, l.AsOf.Cluster)
+	if after != &before.SnapshotsRecord {
+		putSnapshots(tx, before, after)
 	}
 	tx.If(before.Unchanged()...)
 	tx.If(l.Entry.Unchanged())
@@ -144,12 +140,6 @@ func (s *Store) trySnapshots(
 		tx.Put(v.Entry.Key, next)
 		entries = append(entries,
 			snapshotTaskEntry(ctx, &done, JournalVolumeResized, resizeDetail(v.Rec.SizeBytes, size)))
-	}
-	if r.RolledBackTo != "" && !l.Rec.Rewritten && l.Rec.Writer.Name == view.CommandName {
-		// an older command did not announce the rollback
-		next := l.Rec
-		next.Rewritten = true
-		tx.Put(l.Entry.Key, next)
 	}
 	if task.Exists() && done.Result == nil {
 		done.Result, done.Taken = r.Result, records.FindSnapshot(after.Snapshots, done.SnapshotID)

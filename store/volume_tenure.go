@@ -52,9 +52,7 @@ func (o *opening) beginTenure(l *records.Log, rec *schema.LogRecord) {
 	}
 }
 
-// changesDisk reports whether the writer is a gateway, or may rewrite the disk. A command of 0.9.0 may grow it
-// without asking.
+// changesDisk reports whether the writer is a gateway, or may rewrite the disk.
 func (o *opening) changesDisk() bool {
-	isOlder := o.req.Volume && o.req.ClientLevel < schema.StagedLevel
-	return o.mayRewrite() || !o.req.Recovering && (o.req.HostEntry != "" || isOlder)
+	return o.mayRewrite() || (!o.req.Recovering && o.req.HostEntry != "")
 }

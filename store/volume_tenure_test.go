@@ -43,7 +43,7 @@ func (c *servedOnH1) open(edit func(*OpenLogRequest)) error {
 }
 
 func (c *servedOnH1) openForASnapshot() error {
-	return c.open(func(r *OpenLogRequest) { r.Volume, r.Name, r.KeepsClones = true, view.CommandName, true })
+	return c.open(func(r *OpenLogRequest) { r.Volume, r.Name = true, view.CommandName })
 }
 
 func (c *servedOnH1) must(errs ...error) {

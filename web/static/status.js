@@ -58,8 +58,6 @@ export function state(s, page) {
   return el("ul", { id: "alarm-list" },
     well ? el("li", { class: s.daemons.up ? "good" : "calm" }, el("p", { class: "sentence", id: "summary" }, s.summary ?? "No alarms")) : "",
     ...shown.map((i, n) => incident(i, s, n === 0 && !well, n >= explained)),
-    ...(s.older_servers ?? []).map((name) => el("li", { class: "warn" },
-      "API server ", own(name), " runs a release before 0.4.0: upgrade it soon; a server of 0.1.0 lets commands for logs destroy volumes")),
     more > 0 && !well ? el("li", { class: "more" }, el("a", { href: "#/incidents" }, `and ${count(more, "more incident")}`)) : "");
 }
 

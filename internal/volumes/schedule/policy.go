@@ -48,8 +48,6 @@ type Policy struct {
 	Backup         string `json:"backup,omitempty"`
 	RefreshSeconds int64  `json:"refresh_seconds,omitempty"`
 
-	// The members below are new in 0.11.0; see NeedsRelease11.
-
 	// KeepSnapshots, unless zero, limits the snapshots that the counts keep.
 	KeepSnapshots int32 `json:"keep_snapshots,omitempty"`
 	// VerifySeconds, unless zero, is how often a volume's backups are read.
@@ -59,11 +57,6 @@ type Policy struct {
 	Default bool `json:"default,omitempty"`
 	// Follow chooses the volumes of other clusters that get a standby with this policy.
 	Follow Choice `json:"follow,omitempty"`
-}
-
-// NeedsRelease11 reports whether a server of 0.10.0 would ignore a part of the policy.
-func (p *Policy) NeedsRelease11() bool {
-	return p.KeepSnapshots != 0 || p.VerifySeconds != 0 || p.Freeze || p.Default || p.Follow != ""
 }
 
 // RuleError says which member of a policy breaks which rule.

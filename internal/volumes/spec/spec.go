@@ -115,14 +115,6 @@ func Inheritable(former, request Spec) Spec {
 	return Without(former, append(Names(request), "encrypt", "master-key")...)
 }
 
-// Since11 returns the options that a creation takes only since 0.11.0.
-func Since11(s Spec) Spec {
-	s.Placement = openapi.PlacementRules{}
-	s.BlockSizeBytes, s.Copies, s.MinCopies, s.Replicas, s.AckQuorum, s.LogCapacityBytes = 0, 0, 0, 0, 0, 0
-	s.Encrypt, s.MasterKey = nil, ""
-	return s
-}
-
 // Unmet returns the options of wanted that got lacks, as flags. Further groups are no difference.
 func Unmet(wanted, got Spec) (flags []string) {
 	wanted.Groups = slices.DeleteFunc(slices.Clone(wanted.Groups), func(g string) bool {

@@ -880,7 +880,7 @@ export interface paths {
         /**
          * Replace a volume's limits on IOPS and bandwidth
          * @description A gateway that serves the volume applies the limits at once. An absent member removes that limit, so `{}`
-         *     removes all. Gateways before 0.10.0 ignore limits. A clone inherits only locked limits.
+         *     removes all. A clone inherits only locked limits.
          */
         put: operations["setVolumeLimits"];
         post?: never;
@@ -1251,9 +1251,7 @@ export interface paths {
         put?: never;
         /**
          * Put a host into a volume's list
-         * @description For a volume with three copies, set `client_level` to 1, which says that the host runs 0.9.0 or later.
-         *
-         *     Only gateways on listed hosts open the volume. A second host that has joined reads through the first, and takes the volume with its
+         * @description Only gateways on listed hosts open the volume. A second host that has joined reads through the first, and takes the volume with its
          *     guest's first write. If it has had no gateway for a minute, another host can join in its place.
          */
         post: operations["listHost"];
@@ -2249,7 +2247,7 @@ export interface paths {
         /**
          * Show the guests' requests, the appends, the stores' lag and the space of the last hour
          * @description The history of one log, volume or daemon, or of the cluster if there is no parameter. A daemon's history adds up the
-         *     logs that have a replica on it now. Writers report their appends when they renew their leases; writers older than 0.4.0 don't. Each server
+         *     logs that have a replica on it now. Writers report their appends when they renew their leases. Each server
          *     keeps the history in memory, so it begins at the server's start. It ends up to a minute
          *     before now, because later reports are still under way.
          */
@@ -2737,7 +2735,8 @@ export interface components {
             /** @description The newest seal of each replica in `replicas`, if it names a replica set above version 1. After etcd was restored from a backup, the next open, replacement or deletion of a log takes the newer set from these seals. */
             seals?: components["schemas"]["ReplicaSeal"][];
             /**
-             * @description Version of the daemon's program.
+             * @description Version of the daemon's program. A Go client that reports the version of a Graven agent before 0.12.0, such as `0.11.0`, is
+             *     refused (400). Give your own daemon's version a prefix, such as `v`.
              * @example v0.1.0
              */
             version?: string;
@@ -3112,7 +3111,7 @@ export interface components {
         };
         /** @description All that a user chooses for a volume, besides its name, size and store. An absent member has its default. */
         VolumeSpec: {
-            /** @description If absent, a clone has that of its origin. Another volume has 512, or 4096 while servers of an older release run. */
+            /** @description If absent, a clone has that of its origin. Another volume has 512. */
             block_size_bytes?: components["schemas"]["BlockSize"];
             /**
              * Format: int32
@@ -3222,7 +3221,7 @@ export interface components {
              *     of the list of volumes. An agent takes a job in a folder or a bucket only if its settings name that place.
              */
             store?: string;
-            /** @description If absent, a clone has that of its origin. Another volume has 512, or 4096 while servers of an older release run. */
+            /** @description If absent, a clone has that of its origin. Another volume has 512. */
             block_size_bytes?: components["schemas"]["BlockSize"];
             /**
              * Format: int32
@@ -3297,7 +3296,7 @@ export interface components {
             unhurried?: boolean;
             /**
              * Format: int32
-             * @description The format that the volume gets at least; 2 if absent. Format 3 is for volumes on store disks, and releases before 0.10.0 can't open it.
+             * @description The format that the volume gets at least; 2 if absent. Format 3 is for volumes on store disks.
              */
             format_version?: number;
             /** @description Delete the volume although it has snapshots. */
@@ -3364,7 +3363,7 @@ export interface components {
              *     of the list of volumes. An agent takes a job in a folder or a bucket only if its settings name that place.
              */
             store?: string;
-            /** @description If absent, a clone has that of its origin. Another volume has 512, or 4096 while servers of an older release run. */
+            /** @description If absent, a clone has that of its origin. Another volume has 512. */
             block_size_bytes?: components["schemas"]["BlockSize"];
             /**
              * Format: int32
@@ -3440,7 +3439,7 @@ export interface components {
             unhurried?: boolean;
             /**
              * Format: int32
-             * @description The format that the volume gets at least; 2 if absent. Format 3 is for volumes on store disks, and releases before 0.10.0 can't open it.
+             * @description The format that the volume gets at least; 2 if absent. Format 3 is for volumes on store disks.
              */
             format_version?: number;
             /** @description Delete the volume although it has snapshots. */
@@ -3503,7 +3502,7 @@ export interface components {
             policy?: components["schemas"]["Policy"];
             /** @description The gateway, agent or command that works on the job, or that was the last to do so. */
             owner?: string;
-            /** @description What `owner` is, `gateway`, `agent` or `command`. Absent if a server before 0.10.0 has changed the job. */
+            /** @description What `owner` is, `gateway`, `agent` or `command`. The stored record of a job may lack it. */
             owner_role?: string;
             /** @description The `host` of the owner's claim. */
             owner_host?: string;
@@ -4095,7 +4094,7 @@ export interface components {
             error?: string;
             /** @description Other daemons shall not test whether they can connect to the address, such as when only clients can. */
             untested?: boolean;
-            /** @description The daemon audits copies when an answer asks for it. Daemons of older releases don't. */
+            /** @description The daemon audits copies when an answer asks for it. */
             audits?: boolean;
             /**
              * Format: double
@@ -4112,7 +4111,7 @@ export interface components {
              * @description How fast the disk was in the daemon's last test, while that is too slow; else absent.
              */
             slow_bytes_per_second?: number;
-            /** @description The daemon stores descriptions when an answer asks for it. Daemons of older releases don't. */
+            /** @description The daemon stores descriptions when an answer asks for it. */
             describes?: boolean;
             /** @description All copies on the disk. */
             copies: components["schemas"]["StoredCopy"][];
@@ -4189,7 +4188,7 @@ export interface components {
             round: number;
             /** @description The volume's newest registered checkpoint; absent if there is none. */
             checkpoint?: string;
-            /** @description The volume's newest registered segment; absent if its gateway is of an older release. */
+            /** @description The volume's newest registered segment; a stored report may lack it. */
             last_segment?: string;
             /** @description For a deleted volume, the clones for which it is kept. The copy must have only what they need. */
             clones?: components["schemas"]["UUID"][];
@@ -4209,11 +4208,11 @@ export interface components {
             bytes: number;
         };
         StoreTasks: {
-            /** @description All API servers know several disks for a daemon. Until then, it reports only one. */
+            /** @description Always true. An agent of 0.12.0 reports only one disk without it. */
             several_disks?: boolean;
             /**
              * Format: int32
-             * @description Up to which fill rebuilds, moves and jobs may write to the disk. Servers before 0.10.0 leave it out.
+             * @description Up to which fill rebuilds, moves and jobs may write to the disk.
              */
             max_fill_percent?: number;
             /** @description Copies that are no longer needed. The daemon removes them with all their objects. */
@@ -4374,11 +4373,11 @@ export interface components {
             epoch: components["schemas"]["Epoch"];
             /** @description The writer is an agent that recovers the log. */
             recovering: boolean;
-            /** @description The `role` with which it opened the log; absent without one, and if a server before 0.10.0 has recorded it. */
+            /** @description The `role` with which it opened the log; absent without one. */
             role?: string;
             /** Format: date-time */
             since: string;
-            /** @description Name in the certificate or token with which it opened the log; absent without one, and if a server before 0.10.0 has recorded it. */
+            /** @description Name in the certificate or token with which it opened the log; absent without one. */
             identity?: string;
         };
         /**
@@ -4453,7 +4452,7 @@ export interface components {
             store?: string;
             /** @description For a client that has prepared the store itself. Refused with `from`, because a clone uses its origin's store. */
             stores?: components["schemas"]["NewVolumeStore"][];
-            /** @description If absent, a clone has that of its origin. Another volume has 512, or 4096 while servers of an older release run. */
+            /** @description If absent, a clone has that of its origin. Another volume has 512. */
             block_size_bytes?: components["schemas"]["BlockSize"];
             /**
              * Format: int32
@@ -4634,9 +4633,9 @@ export interface components {
             held: boolean;
         };
         Volume: {
-            /** @description The volume's present `VolumeSpec`. Servers before 0.11.0 leave it out. */
+            /** @description The volume's present `VolumeSpec`. */
             spec?: {
-                /** @description If absent, a clone has that of its origin. Another volume has 512, or 4096 while servers of an older release run. */
+                /** @description If absent, a clone has that of its origin. Another volume has 512. */
                 block_size_bytes?: components["schemas"]["BlockSize"];
                 /**
                  * Format: int32
@@ -4710,11 +4709,10 @@ export interface components {
             independent_copies?: number;
             /**
              * Format: int32
-             * @description How many copies the volume shall have on the cluster's own disks. Servers before 0.9.0 leave it out.
+             * @description How many copies the volume shall have on the cluster's own disks.
              */
             wanted_copies?: number;
             size_bytes: components["schemas"]["VolumeSize"];
-            /** @description Absent from servers of older releases. */
             block_size_bytes?: components["schemas"]["BlockSize"];
             /** @description One store; two while the volume is being moved from the first to the second. */
             stores: components["schemas"]["VolumeStore"][];
@@ -4741,15 +4739,15 @@ export interface components {
             log: components["schemas"]["Log"];
             /**
              * Format: int32
-             * @description The format in which the volume's first gateway makes the disk; `format_version` in the report says what it has now. Absent
-             *     from servers of older releases, for 1. It becomes 3 when the first gateway or an upgrade gives the volume that format.
+             * @description The format in which the volume's first gateway makes the disk; `format_version` in the report says what it has now.
+             *     It becomes 3 when the first gateway or an upgrade gives the volume that format.
              */
             initial_format?: number;
             /** @description The last gateway's last report; null if there is none yet. */
             report: (components["schemas"]["VolumeReport"] | (never | null)) | null;
             /**
              * Format: int32
-             * @description How many snapshots the volume has; absent if it has none, and from servers of older releases.
+             * @description How many snapshots the volume has; absent if it has none.
              */
             snapshot_count?: number;
             unfinished_import?: components["schemas"]["UnfinishedImport"];
@@ -5320,10 +5318,7 @@ export interface components {
             /** @description Its volume was deleted, and has no gateway any more. The gateways of its clones may replace it. */
             retired?: boolean;
             state: components["schemas"]["VolumeCopyState"] | string;
-            /**
-             * @description Whether the copy counts towards `wanted_copies`: it is complete and available, lacks no object, and is not misplaced.
-             *     Servers older than 0.10.0 omit it.
-             */
+            /** @description Whether the copy counts towards `wanted_copies`: it is complete and available, lacks no object, and is not misplaced. */
             counts?: boolean;
             /**
              * @description Why the copy does not count, if it shares its failure domain with another copy, or its daemon lacks a label that the volume requires.
@@ -5434,7 +5429,7 @@ export interface components {
             number: number;
             /**
              * Format: int32
-             * @description How many copies the volume shall have on the cluster's own disks. Servers before 0.9.0 leave it out.
+             * @description How many copies the volume shall have on the cluster's own disks.
              */
             wanted_copies?: number;
             /**
@@ -5482,7 +5477,7 @@ export interface components {
             freeing_bytes?: number;
             /**
              * Format: int64
-             * @description The part of `stored_bytes` that is deleted if a store disk of the volume is more than 70% full; an estimate. Gateways before 0.11.0 don't report it.
+             * @description The part of `stored_bytes` that is deleted if a store disk of the volume is more than 70% full; an estimate.
              */
             garbage_bytes?: number;
             compression?: components["schemas"]["Compression"];
@@ -5512,7 +5507,7 @@ export interface components {
             last_segment?: string;
             /**
              * Format: int32
-             * @description The format of the volume in its store. A volume of format 1 can be served by release 0.2.0, and garbage collection deletes only its
+             * @description The format of the volume in its store. In a volume of format 1, garbage collection deletes only the
              *     objects without live blocks; `graven volume upgrade` changes that.
              */
             format_version?: number;
@@ -5627,7 +5622,7 @@ export interface components {
             freeing_bytes?: number;
             /**
              * Format: int64
-             * @description The part of `stored_bytes` that is deleted if a store disk of the volume is more than 70% full; an estimate. Gateways before 0.11.0 don't report it.
+             * @description The part of `stored_bytes` that is deleted if a store disk of the volume is more than 70% full; an estimate.
              */
             garbage_bytes?: number;
             compression?: components["schemas"]["ReportedCompression"];
@@ -5657,7 +5652,7 @@ export interface components {
             last_segment?: string;
             /**
              * Format: int32
-             * @description The format of the volume in its store. A volume of format 1 can be served by release 0.2.0, and garbage collection deletes only its
+             * @description The format of the volume in its store. In a volume of format 1, garbage collection deletes only the
              *     objects without live blocks; `graven volume upgrade` changes that.
              */
             format_version?: number;
@@ -5715,9 +5710,8 @@ export interface components {
             plaintext?: components["schemas"]["Plaintext"];
         };
         /**
-         * @description Whether an encrypted volume or its snapshots have blocks of a plain origin, which a `flatten` encrypts. It is `unknown` for a
-         *     volume of 0.10.0, and for an adopted volume, until a later release has opened the volume. Absent for a plain volume, and from
-         *     servers before 0.11.0.
+         * @description Whether an encrypted volume or its snapshots have blocks of a plain origin, which a `flatten` encrypts. It is `unknown` for an
+         *     adopted volume, and for one whose stored record lacks the fact, until the volume is opened. Absent for a plain volume.
          * @enum {string}
          */
         Plaintext: "none" | "some" | "unknown";
@@ -5834,7 +5828,7 @@ export interface components {
         };
         /**
          * Format: int32
-         * @description Which volumes the caller can maintain. Level 1 knows three copies, and parts. Level 2 knows volumes of format 3, and level 3 compression.
+         * @description Graven's agents, gateways and commands send 3. The server refuses those that are older than 0.12.0, which send less (400).
          */
         ClientLevel: number;
         /**
@@ -6169,15 +6163,9 @@ export interface components {
             takeover_from?: components["schemas"]["WriterID"];
             /** @description Set by the gateway of a volume; others can't open the volume's log, except to recover it. */
             volume?: boolean;
-            /**
-             * @description Set with `volume` by a gateway that knows that the volume is a clone. Without it, the log of a clone is not opened (400): a gateway
-             *     of an older release would serve an empty disk.
-             */
+            /** @description Set with `volume` by a gateway that knows that the volume is a clone. Servers of 0.12.0 open the log of a clone only with it. */
             clone?: boolean;
-            /**
-             * @description Set with `volume` by a writer that reports `deleting` before it deletes a snapshot. Without it, a writer named `volume command` is
-             *     refused (409) while a clone waits for a snapshot of the volume.
-             */
+            /** @description Set with `volume` by a writer that reports `deleting` before it deletes a snapshot. Only servers of 0.12.0 need it. */
             keeps_clones?: boolean;
             /**
              * @description The gateway's entry in the volume's list of hosts. The first host may open the log while a gateway on another one has it; the second
@@ -6729,7 +6717,7 @@ export interface components {
             partners?: string[];
             /** @description The volume's `VolumeSpec`. Only the newest backup of a series has this and the next member. */
             spec?: {
-                /** @description If absent, a clone has that of its origin. Another volume has 512, or 4096 while servers of an older release run. */
+                /** @description If absent, a clone has that of its origin. Another volume has 512. */
                 block_size_bytes?: components["schemas"]["BlockSize"];
                 /**
                  * Format: int32
@@ -7236,16 +7224,11 @@ export interface components {
             cluster_id: string;
             /**
              * Format: date-time
-             * @description Absent from servers before 0.12.0.
+             * @description When the cluster was created.
              */
             cluster_created_at?: string;
             /** @description Version of the server's program. */
             version: string;
-            /**
-             * @description API servers that run an older release than this one, as after half an upgrade. Upgrade them soon: a server of 0.1.0 lets log commands
-             *     destroy volumes, and a server older than 0.4.0 prevents clones.
-             */
-            older_servers?: string[];
             /** @description Whether `graven cluster` manages the hosts. */
             managed?: boolean;
             /** @description Whether `/readyz` answers 200. */
@@ -7313,7 +7296,7 @@ export interface components {
                 /** @description Tasks that failed within the last hours. */
                 failed: number;
             };
-            /** @description A daemon's host is its label `host`, or else its ID. This and the next five fields are absent from servers of older releases. */
+            /** @description A daemon's host is its label `host`, or else its ID. */
             hosts?: {
                 total: number;
                 /** @description Hosts whose daemons are all down. */
@@ -8228,7 +8211,7 @@ export interface operations {
             };
             400: components["responses"]["BadRequest"];
             404: components["responses"]["NotFound"];
-            /** @description The daemon was changed at the same time, or a maintenance can't begin because an API server is older than 0.10.0. */
+            /** @description The daemon was changed at the same time. */
             409: {
                 headers: {
                     [name: string]: unknown;
@@ -8267,7 +8250,7 @@ export interface operations {
             };
             400: components["responses"]["BadRequest"];
             404: components["responses"]["NotFound"];
-            /** @description The daemon was changed at the same time, or a maintenance can't begin because an API server is older than 0.10.0. */
+            /** @description The daemon was changed at the same time. */
             409: {
                 headers: {
                     [name: string]: unknown;
@@ -8409,7 +8392,7 @@ export interface operations {
             };
             400: components["responses"]["BadRequest"];
             404: components["responses"]["NotFound"];
-            /** @description An API server is older than 0.9.0, or the disk that is to be forgotten is in use. */
+            /** @description The disk that is to be forgotten is in use. */
             409: {
                 headers: {
                     [name: string]: unknown;
@@ -8448,7 +8431,7 @@ export interface operations {
             };
             400: components["responses"]["BadRequest"];
             404: components["responses"]["NotFound"];
-            /** @description An API server is older than 0.9.0, or the disk that is to be forgotten is in use. */
+            /** @description The disk that is to be forgotten is in use. */
             409: {
                 headers: {
                     [name: string]: unknown;
@@ -9256,7 +9239,7 @@ export interface operations {
             404: components["responses"]["NotFound"];
             /**
              * @description The name is taken, too few daemons meet the placement rules, or a volume can't be cloned (conflict), because it is being
-             *     deleted or an API server is of an older release.
+             *     deleted.
              */
             409: {
                 headers: {
@@ -9479,10 +9462,7 @@ export interface operations {
             };
             400: components["responses"]["BadRequest"];
             404: components["responses"]["NotFound"];
-            /**
-             * @description A gateway serves the volume, it has no clones, no gateway keeps the snapshot for one of them yet, it was changed at the same time, or
-             *     an API server is of an older release.
-             */
+            /** @description A gateway serves the volume, it has no clones, no gateway keeps the snapshot for one of them yet, or it was changed at the same time. */
             409: {
                 headers: {
                     [name: string]: unknown;
@@ -9592,8 +9572,8 @@ export interface operations {
             400: components["responses"]["BadRequest"];
             404: components["responses"]["NotFound"];
             /**
-             * @description A writer has the old log open, too few daemons meet the placement rules, or the volume is being deleted, was changed at the
-             *     same time, or an API server is of an older release (conflict).
+             * @description A writer has the old log open, too few daemons meet the placement rules, or the volume is being deleted or was changed at the
+             *     same time (conflict).
              */
             409: {
                 headers: {
@@ -9752,7 +9732,7 @@ export interface operations {
             400: components["responses"]["BadRequest"];
             404: components["responses"]["NotFound"];
             /**
-             * @description The volume can't be moved now, its gateway can't reach the store, or API servers of an older release are running (conflict); its
+             * @description The volume can't be moved now, or its gateway can't reach the store (conflict); its
              *     gateway did not answer (gateway-silent); or there is no place for its copies on the daemons' disks (no-placement).
              */
             409: {
@@ -9907,7 +9887,7 @@ export interface operations {
             };
             400: components["responses"]["BadRequest"];
             404: components["responses"]["NotFound"];
-            /** @description No disk can take a third copy, the volume's guest is migrating, or its gateway or an API server is older than 0.9.0. */
+            /** @description No disk can take a third copy, or another change was made at the same time. */
             409: {
                 headers: {
                     [name: string]: unknown;
@@ -9987,7 +9967,7 @@ export interface operations {
             };
             400: components["responses"]["BadRequest"];
             404: components["responses"]["NotFound"];
-            /** @description An API server is older than 0.10.0, or another change was made at the same time. */
+            /** @description Another change was made at the same time. */
             409: {
                 headers: {
                     [name: string]: unknown;
@@ -10072,7 +10052,7 @@ export interface operations {
             };
             400: components["responses"]["BadRequest"];
             404: components["responses"]["NotFound"];
-            /** @description Another copy is moving or needs a repair, an API server is older than 0.9.0, or no disk can take the copy. */
+            /** @description Another copy is moving or needs a repair, or no disk can take the copy. */
             409: {
                 headers: {
                     [name: string]: unknown;
@@ -10176,7 +10156,7 @@ export interface operations {
             };
             400: components["responses"]["BadRequest"];
             404: components["responses"]["NotFound"];
-            /** @description The gateway can't do this (conflict), for example because the disk is larger. For a block size, a gateway serves it, or older servers run (conflict). */
+            /** @description The gateway can't do this (conflict), for example because the disk is larger. For a block size, a gateway serves it (conflict). */
             409: {
                 headers: {
                     [name: string]: unknown;
@@ -10377,7 +10357,7 @@ export interface operations {
             };
             400: components["responses"]["BadRequest"];
             404: components["responses"]["NotFound"];
-            /** @description The volume is in use, no agent can run its gateway, or an API server is older than 0.9.0. */
+            /** @description The volume is in use, or no agent can run its gateway. */
             409: {
                 headers: {
                     [name: string]: unknown;
@@ -10582,8 +10562,7 @@ export interface operations {
             400: components["responses"]["BadRequest"];
             404: components["responses"]["NotFound"];
             /**
-             * @description The volume is in use (log-in-use, other-host). No agent accepts NVMe hosts, a server or an agent is older than 0.12.0,
-             *     or the mapping needs `confirm` (conflict).
+             * @description The volume is in use (log-in-use, other-host). No agent accepts NVMe hosts, or the mapping needs `confirm` (conflict).
              *     Or the mapping is recorded, but no gateway has confirmed it yet (gateway-silent); then repeat the request.
              */
             409: {
@@ -10737,10 +10716,7 @@ export interface operations {
             };
             400: components["responses"]["BadRequest"];
             404: components["responses"]["NotFound"];
-            /**
-             * @description Another host uses the volume, there is no gateway to join (not-served), the volume is being deleted, or API servers of an older release
-             *     run (conflict).
-             */
+            /** @description Another host uses the volume, there is no gateway to join (not-served), or the volume is being deleted (conflict). */
             409: {
                 headers: {
                     [name: string]: unknown;
@@ -11997,7 +11973,7 @@ export interface operations {
                 };
             };
             400: components["responses"]["BadRequest"];
-            /** @description An API server is older than 0.10.0, or another change was made at the same time. */
+            /** @description Another change was made at the same time. */
             409: {
                 headers: {
                     [name: string]: unknown;
@@ -12263,7 +12239,7 @@ export interface operations {
             };
             400: components["responses"]["BadRequest"];
             404: components["responses"]["NotFound"];
-            /** @description An API server is older than 0.10.0, or another change was made at the same time. */
+            /** @description Another change was made at the same time. */
             409: {
                 headers: {
                     [name: string]: unknown;
@@ -12305,7 +12281,7 @@ export interface operations {
             };
             400: components["responses"]["BadRequest"];
             404: components["responses"]["NotFound"];
-            /** @description An API server is older than 0.10.0, or the caller owns no job that may change the role. */
+            /** @description The caller owns no job that may change the role. */
             409: {
                 headers: {
                     [name: string]: unknown;
@@ -12711,7 +12687,7 @@ export interface operations {
                 };
             };
             400: components["responses"]["BadRequest"];
-            /** @description An API server is older than 0.10.0, or another change was made at the same time. */
+            /** @description Another change was made at the same time. */
             409: {
                 headers: {
                     [name: string]: unknown;
@@ -12750,7 +12726,7 @@ export interface operations {
             };
             400: components["responses"]["BadRequest"];
             404: components["responses"]["NotFound"];
-            /** @description An API server is older than 0.10.0, or another change was made at the same time. */
+            /** @description Another change was made at the same time. */
             409: {
                 headers: {
                     [name: string]: unknown;

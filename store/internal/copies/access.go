@@ -1,7 +1,6 @@
 package copies
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -60,15 +59,7 @@ func (s *Service) ChangeCopies(ctx context.Context, idOrName string, r ChangeCop
 	if err != nil {
 		return nil, err
 	}
-	out, err := s.copySet(c, &use)
-	if err != nil {
-		return nil, err
-	}
-	// The running gateway of a clone needs only objects that its origin had before the second part.
-	if r.ClientLevel < schema.SpreadLevel && (c.record.IsSpread() || len(out.Parts) > 0 && r.Writer.WriterID == "") {
-		return nil, errPartsUnknown(cmp.Or(s.view.NameOfVolume(use.volumeID), idOrName))
-	}
-	return out, nil
+	return s.copySet(c, &use)
 }
 
 // copyUse holds a client's rights to the copies of a volume.
@@ -99,15 +90,12 @@ func (s *Service) copiesFor(
 		return nil, fmt.Errorf("volume %s has no copies on the cluster's own disks, its store is elsewhere: %w",
 			v.Rec.Name, refuse.ErrNotFound)
 	}
-	if err := checkFormatLevel(r.ClientLevel, &v.Rec); err != nil {
-		return nil, err
-	}
 	gateway := r.Writer.WriterID != ""
 	if r.changes() && !gateway {
 		return nil, refuse.Invalid("writer_id",
 			"is required for a change: only the volume's gateway may change its copies")
 	}
-	// There is no record if a server of an older release has cloned the volume.
+	// A clone in stored data may lack the record.
 	stored := txn.At[schema.CopySetRecord](schema.PrefixCopies + v.ID)
 	l, err := s.ReadLog(ctx, v.Rec.LogID, stored)
 	if err != nil {

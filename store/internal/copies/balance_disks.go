@@ -79,7 +79,7 @@ const wideningCost = 16
 // MovableCopies returns the copies that the balancer may take from a daemon's disk. A copy whose move has failed or was
 // cancelled stays as long as that task is listed.
 func (t *Table) MovableCopies(on string) (items []balance.Item) {
-	row, unreachable, inDomain := t.Disks[on], t.unreachableDisks(), t.allowsSuccessorInDomain()
+	row, unreachable := t.Disks[on], t.unreachableDisks()
 	for _, c := range row.Rec.Copies {
 		set, l := t.setOf(c.VolumeID, c.CopyID), t.LogOfVolume(c.VolumeID)
 		if set == nil || set.Find(c.CopyID) == nil || t.Tasks[CopyMoveID(c.CopyID)] != nil ||
@@ -88,17 +88,11 @@ func (t *Table) MovableCopies(on string) (items []balance.Item) {
 		}
 		r := t.RequestExcluding(set, 1, t.optionalHints(c.VolumeID, set, unreachable))
 		holders := r.Beside
-		if inDomain { // as displacing does, but only once for all targets
-			r.Beside = view.Without(holders, []string{on})
-		}
+		r.Beside = view.Without(holders, []string{on}) // as displacing does, but only once for all targets
 		items = append(items, balance.Item{
 			ID: c.CopyID, Owner: c.VolumeID, Bytes: c.Bytes, Partners: holders,
 			Cost: func(to string) (int, bool) {
-				request := r
-				if !inDomain {
-					request = t.displacing(r, on, to)
-				}
-				if !t.takesMovedCopy(to, request) || DaemonOfDisk(on) == DaemonOfDisk(to) && l.HasOlderWriter() {
+				if !t.takesMovedCopy(to, r) {
 					return 0, false
 				}
 				return wideningCost*t.widening(set, c.CopyID, to) + t.affinity(l, on) - t.affinity(l, to), true

@@ -29,8 +29,6 @@ type ChangeCopiesRequest struct {
 	// Unlisted asks for the copies that daemons have reported, if the cluster does not know the
 	// volume.
 	Unlisted bool
-	// ClientLevel is as in [OpenLogRequest].
-	ClientLevel int
 
 	// Part is the part to which Number and the changes apply; "" for the first part.
 	Part string
@@ -119,9 +117,6 @@ func (s *Service) tryChangeCopies(
 	ctx context.Context, tx *txn.Txn, v *records.Volume, l *records.Log, rec *schema.CopySetRecord,
 	r *ChangeCopiesRequest,
 ) (*copyChange, error) {
-	if err := checkClientLevel(r.ClientLevel, v.Rec.Name, rec); err != nil {
-		return nil, err
-	}
 	c := &copyChange{record: new(rec.InGeneration(rec.Generation)), set: rec.Part(r.Part)}
 	if !r.Create && (r.Number != c.set.Number || r.Part != partid.First && rec.FindPart(r.Part) == nil) {
 		return nil, fmt.Errorf("the list of copies of volume %s has the number %d now, not %d: %w", v.Rec.Name,
@@ -160,7 +155,7 @@ func (s *Service) changeSet(
 		return err
 	}
 	if len(c.removed) > 0 && len(r.Complete) == 0 { // a recovery abandons unreadable copies
-		if err := s.auditBeforeRemoval(ctx, tx, v, l, c.record, c.set); err != nil {
+		if err := s.auditBeforeRemoval(ctx, tx, v, c.record, c.set); err != nil {
 			return err
 		}
 	}
@@ -209,9 +204,7 @@ func (c *copyChange) add(v *View, r *ChangeCopiesRequest, l *records.Log) error 
 	for i := range replicas {
 		replicas[i] = l.Rec.Replicas[i].DaemonID
 	}
-	added, guard, err := v.PlaceCopies(c.set, 1, PlacementHints{
-		Prefer: replicas, older: r.ClientLevel < schema.SpreadLevel,
-	})
+	added, guard, err := v.PlaceCopies(c.set, 1, PlacementHints{Prefer: replicas})
 	if e, ok := errors.AsType[*NoDiskError](err); ok {
 		c.noDisk = e.Error()
 		return nil

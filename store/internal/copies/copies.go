@@ -41,7 +41,6 @@ type Table struct {
 	diskOwners map[string]string                  // the name of each disk, by disk ID
 	Sets       map[string]*schema.CopySetRecord   // of each part, by setID
 	parts      map[string][]schema.PartRecord     // the further parts, by volume ID
-	older      map[string]bool                    // the names of the disks whose agents know no parts
 	WithDisks  []string                           // the keys of disksOf, sorted
 	complaints map[string]bool                    // the disks whose reports name unreachable disks
 	Scatter    scatter.Graph                      // by disk ID
@@ -68,7 +67,6 @@ func NewTable(shared *view.Tables, n Neighbors) *Table {
 		Random:       rand.Uint64,
 		departures:   make(map[string][]departure),
 		parts:        make(map[string][]schema.PartRecord),
-		older:        make(map[string]bool),
 		Scatter:      scatter.Graph{},
 		disksOf:      make(map[string][]string),
 		Disks:        make(map[string]*DiskRow),

@@ -34,7 +34,7 @@ func (t *Table) toAudit(on string) (all []CopyAudit) {
 	round := max(time.Now().UnixMilli(), t.auditRound)
 	for _, stored := range row.Rec.Copies {
 		rec := t.setOf(stored.VolumeID, stored.CopyID)
-		if rec == nil || !row.audits(rec) {
+		if rec == nil {
 			continue
 		}
 		set := rec.InGeneration(t.Generation)
@@ -48,11 +48,6 @@ func (t *Table) toAudit(on string) (all []CopyAudit) {
 		}
 	}
 	return all
-}
-
-// audits reports whether the disk's agent can audit a copy of the set.
-func (r *DiskRow) audits(set *schema.CopySetRecord) bool {
-	return r.Rec.Audits && (!set.IsSpread() || r.Rec.ClientLevel >= schema.SpreadLevel)
 }
 
 // auditOf returns the audit for a volume's complete copies. known is false if the required objects

@@ -67,9 +67,9 @@ func (v *View) decodeReport(name string, base, changes etcd.Entry) (storedReport
 	return r, err
 }
 
-// write returns the operations that store the next report: as changes, unless whole is set or a new base is cheaper.
-func (r *storedReport) write(base, changes etcd.Entry, next *schema.DiskRecord, whole bool) []clientv3.Op {
-	if !whole && len(next.Copies) >= leastForChanges {
+// write returns the operations that store the next report: as changes, unless a new base is cheaper.
+func (r *storedReport) write(base, changes etcd.Entry, next *schema.DiskRecord) []clientv3.Op {
+	if len(next.Copies) >= leastForChanges {
 		c, ok := r.base.ChangesTo(next)
 		if r.changes.AppliesTo(r.base) {
 			c.Written = r.changes.Written + len(changes.Value)

@@ -134,7 +134,7 @@ func (t *Table) otherCopiesOf(volumeID string, set *schema.CopySetRecord, disk *
 		stored := t.reported(c)
 		lacks := stored.Damaged > 0 || t.isSmaller(volumeID, c, here, disk)
 		o.damaged, o.intact = o.damaged || lacks, o.intact || !lacks
-		if audited && t.Disks[on].audits(set) && stored.Damaged <= stored.Missing {
+		if audited && t.Disks[on].Rec.Audits && stored.Damaged <= stored.Missing {
 			// an audit can only clear missing objects
 			o.unaudited = o.unaudited || !AuditSatisfies(stored.Audited, t.auditRoundOf(t.diskOwners[here.DiskID]))
 		}
@@ -143,8 +143,8 @@ func (t *Table) otherCopiesOf(volumeID string, set *schema.CopySetRecord, disk *
 }
 
 // isSmaller reports whether a copy of an idle volume is smaller than the complete copy on the disk.
-// The size is the only evidence where an audit is inconclusive: older gateways don't report their
-// last segment, and older agents don't audit.
+// The size is the only evidence where an audit is inconclusive: a stored report may lack the last segment, and a disk
+// may have no audits.
 func (t *Table) isSmaller(volumeID string, c, complete *schema.CopyRecord, disk *DiskRow) bool {
 	v, row := t.Volumes[volumeID], t.Disks[t.diskOwners[c.DiskID]]
 	if v == nil || v.Rec == nil || v.Report == nil || !complete.Complete ||

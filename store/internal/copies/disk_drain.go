@@ -1,7 +1,6 @@
 package copies
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 
@@ -10,7 +9,6 @@ import (
 	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
-	"github.com/gravenio/graven/store/internal/view"
 )
 
 // DrainDisk moves all copies off one store disk of a daemon, or with drain false ends that.
@@ -68,7 +66,6 @@ func (s *Service) changeDisk(ctx context.Context, daemonID string, number int, c
 		}
 		s.view.RLock()
 		ops, what, err := change(s.view.t, disk.Key, &disk.Rec)
-		err = cmp.Or(err, s.view.t.RequireLevel(view.SpreadLevel))
 		s.view.RUnlock()
 		if err != nil || ops == nil {
 			return err

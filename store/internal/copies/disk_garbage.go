@@ -25,7 +25,7 @@ func (t *Table) isCrowded(name string, d *schema.Disk, copies []schema.StoredCop
 	if !t.IsNearlyFull(d) {
 		return false
 	}
-	if !t.collects(name, d) || d.FreeBytes < headroom.ForGuests(capacityOf(d), t.maxFillPercent()) {
+	if !collects(d) || d.FreeBytes < headroom.ForGuests(capacityOf(d), t.maxFillPercent()) {
 		return true
 	}
 	free := d.FreeBytes
@@ -71,15 +71,15 @@ func (t *Table) yieldOf(c *schema.StoredCopy) int64 {
 }
 
 // collects reports whether a disk tells gateways to collect all garbage.
-func (t *Table) collects(name string, d *schema.Disk) bool {
-	return d.Error == "" && headroom.IsTight(d.UsedBytes, d.FreeBytes) && t.hasRelease11(name)
+func collects(d *schema.Disk) bool {
+	return d.Error == "" && headroom.IsTight(d.UsedBytes, d.FreeBytes)
 }
 
 // VolumesToTend returns the idle volumes that a disk's daemon must serve: those to repair, or else those with the most
 // garbage on tight disks. An agent works on one volume at a time, and a repair must not queue behind collections.
 func (t *Table) VolumesToTend(on string, after time.Duration) []string {
 	ids, row := t.VolumesToRepair(on, after), t.Disks[on]
-	if len(ids) > 0 || row == nil || !t.Offers(on) || !t.hasRelease11(on) {
+	if len(ids) > 0 || row == nil || !t.Offers(on) {
 		return ids
 	}
 	for id := range t.OnDisk[row.Rec.DiskID] {
@@ -104,7 +104,7 @@ func (t *Table) IsOnTightDisk(volumeID string) bool {
 	return slices.ContainsFunc(t.SetsOf(volumeID), func(set *schema.CopySetRecord) bool {
 		return slices.ContainsFunc(set.Copies, func(c schema.CopyRecord) bool {
 			name := t.diskOwners[c.DiskID]
-			return c.Complete && t.Offers(name) && t.collects(name, &t.Disks[name].Rec.Disk)
+			return c.Complete && t.Offers(name) && collects(&t.Disks[name].Rec.Disk)
 		})
 	})
 }

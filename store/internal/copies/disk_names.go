@@ -9,7 +9,6 @@ import (
 
 	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
-	"github.com/gravenio/graven/store/internal/view"
 )
 
 // The view, the placement and the tasks know a store disk by its name: the daemon's ID for its disk 1, as in releases
@@ -84,7 +83,7 @@ func (v *View) nameFor(r *ReportDiskRequest) (string, error) {
 	}
 	for i := range MaxDisks {
 		if name := DiskName(r.DaemonID, i+1); t.Disks[name] == nil {
-			return name, t.RequireLevel(view.SpreadLevel)
+			return name, nil
 		}
 	}
 	return "", &refuse.DaemonError{

@@ -41,8 +41,6 @@ type DiskTasks struct {
 	// Audit has the copies that the daemon must check for missing objects.
 	Audit       []CopyAudit
 	ReportEvery time.Duration
-	// SeveralDisks says that all API servers know several disks for a daemon.
-	SeveralDisks bool
 	// MaxFillPercent is the fill at which rebuilds, moves and jobs must stop writing to the disk.
 	MaxFillPercent int
 }
@@ -55,7 +53,7 @@ func (s *Service) ReportDisk(ctx context.Context, r ReportDiskRequest) (*DiskTas
 	if err := checkDisk(&r.Disk); err != nil {
 		return nil, err
 	}
-	if err := errors.Join(checkStoredCopies(r.Copies), checkUnreachable(r.Unreachable), s.view.checkAgentLevel(r.ClientLevel)); err != nil {
+	if err := errors.Join(checkStoredCopies(r.Copies), checkUnreachable(r.Unreachable)); err != nil {
 		return nil, err
 	}
 	r.Copies = slices.SortedFunc(slices.Values(r.Copies), func(a, b schema.StoredCopy) int {
@@ -110,12 +108,11 @@ func (s *Service) tryReportDisk(ctx context.Context, tx *txn.Txn, name string, r
 		next.V = schema.SpreadVersion
 	}
 	next.Leaving = s.view.CopiesToEvict(r, before.Leaving)
-	whole := !s.view.AllHaveLevel(view.DiskChangesLevel)
-	due := unsure || len(gone) > 0 || whole && changes.Exists() || s.view.PredatesRestore(last)
+	due := unsure || len(gone) > 0 || s.view.PredatesRestore(last)
 	if next.SameReport(before) && !due {
 		return nil
 	}
-	tx.Do(stored.write(disk.Entry, changes.Entry, &next, whole)...)
+	tx.Do(stored.write(disk.Entry, changes.Entry, &next)...)
 	for _, id := range gone {
 		tx.Delete(schema.UnneededKey(r.DaemonID, id))
 	}
@@ -175,7 +172,6 @@ func (v *View) DiskTasks(name string, o Settings) *DiskTasks {
 	return &DiskTasks{
 		Remove: slices.Sorted(maps.Keys(v.t.unneeded[DaemonOfDisk(name)])),
 		Tend:   v.t.VolumesToTend(name, o.RecoverAfter), Test: v.t.disksToProbe(name), ReportEvery: o.ReportEvery,
-		Audit: v.t.toAudit(name), SeveralDisks: v.t.RequireLevel(view.SpreadLevel) == nil,
-		MaxFillPercent: v.t.maxFillPercent(),
+		Audit: v.t.toAudit(name), MaxFillPercent: v.t.maxFillPercent(),
 	}
 }

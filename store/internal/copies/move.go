@@ -56,9 +56,6 @@ func (v *View) requestedMove(
 	v.RLock()
 	defer v.RUnlock()
 	t, name := v.t, vol.Rec.Name
-	if err := t.RequireLevel(view.SpreadLevel); err != nil {
-		return m, nil, err
-	}
 	set := t.setToMove(vol.ID, from, to)
 	if set == nil {
 		return m, nil, refuse.As(refuse.ErrConflict,
@@ -138,7 +135,7 @@ func diskRefusal(e *placement.RefusedError) string {
 	case placement.RuleReadOnly:
 		return "its disk has failed"
 	case placement.RuleExclude:
-		return "other daemons can't connect to its disk, or its agent is too old for the volume"
+		return "other daemons can't connect to its disk"
 	case placement.RuleMedia:
 		return "its disk is volatile"
 	case placement.RuleLabel, placement.RuleDomainLabel:

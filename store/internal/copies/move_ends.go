@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/store/internal/schema"
-	"github.com/gravenio/graven/store/internal/view"
 	"github.com/gravenio/graven/store/planner"
 )
 
@@ -71,8 +70,6 @@ func (t *Table) EndOfMove(o *schema.TaskRecord) (planner.State, string) {
 		return planner.Done, ""
 	case set.Find(o.CopyID) == nil:
 		return planner.Cancelled, "the copy was replaced on another daemon"
-	case t.RequireLevel(view.SpreadLevel) != nil:
-		return planner.Cancelled, "an API server older than 0.9.0 is running"
 	case isForBalance(o) && t.delaysRepair(o.VolumeID):
 		return planner.Cancelled, "the agent that moves the copy has to repair another volume"
 	case target < 0:
@@ -81,7 +78,7 @@ func (t *Table) EndOfMove(o *schema.TaskRecord) (planner.State, string) {
 			return planner.Failed, err.Error()
 		}
 		if t.optionalMove(set) != "" &&
-			!t.takesMovedCopy(o.To, t.displacing(t.placementRequest(set, 1, PlacementHints{}), o.DaemonID, o.To)) {
+			!t.takesMovedCopy(o.To, displacing(t.placementRequest(set, 1, PlacementHints{}), o.DaemonID, o.To)) {
 			return planner.Cancelled, "the target has become too full, or slow"
 		}
 	default:

@@ -86,12 +86,8 @@ const maxFullDisks = partid.MaxParts * MaxCopies
 // of further parts that daemons have reported.
 func (c *copyChange) keepParts(v *View, volumeID string, r *ChangeCopiesRequest) error {
 	ids := r.Parts
-	unaware := r.ClientLevel < schema.SpreadLevel && len(r.Complete) > 0 // it must not confirm a list without the parts
-	if r.Discover || unaware && !c.record.KnowsCompleteCopies() {
+	if r.Discover {
 		found := v.reportedOfParts(volumeID, c.record)
-		if unaware && len(found) > 0 {
-			return errPartsUnknown(v.NameOfVolume(volumeID))
-		}
 		ids = slices.Clone(ids)
 		for _, one := range found {
 			ids = append(ids, partid.Of(one.CopyID))

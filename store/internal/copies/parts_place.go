@@ -9,7 +9,6 @@ import (
 
 	"github.com/gravenio/graven/internal/volumes/headroom"
 	"github.com/gravenio/graven/internal/volumes/partid"
-	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/view"
 	"github.com/gravenio/graven/store/placement"
@@ -35,16 +34,11 @@ func (t *Table) PlacePart(
 	volumeID string, rec *schema.CopySetRecord, part string, fullDisks []string,
 ) ([]schema.CopyRecord, error) {
 	set := rec.Part(part)
-	switch older := t.olderDisks(); {
+	switch {
 	case len(rec.PartIDs()) >= partid.MaxParts:
 		return nil, fmt.Errorf("the volume has the maximum number of parts, %d", partid.MaxParts)
 	case len(t.Disks) <= set.Wanted():
 		return nil, errors.New("each disk has a copy of the volume")
-	case len(older) > 0 && !rec.IsSpread():
-		return nil, fmt.Errorf("the agents %s are older than 0.9.0: upgrade them", refuse.ListNames(older))
-	}
-	if err := t.RequireLevel(view.SpreadLevel); err != nil {
-		return nil, err
 	}
 	var w PlacementHints
 	for _, id := range fullDisks {
@@ -243,6 +237,3 @@ func (t *Table) NewCopies(part string, disks []string) (added []schema.CopyRecor
 	}
 	return added
 }
-
-// olderDisks returns the disks whose agents take each copy for a whole volume.
-func (t *Table) olderDisks() []string { return slices.Sorted(maps.Keys(t.older)) }

@@ -15,7 +15,6 @@ import (
 	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
-	"github.com/gravenio/graven/store/internal/view"
 	"github.com/gravenio/graven/store/placement"
 )
 
@@ -98,7 +97,6 @@ func (e *NoDiskError) Unwrap() error { return e.Err }
 type PlacementHints struct {
 	Prefer  []string // daemons with a replica of the log, to which the gateway need not send the data again
 	Exclude []string // disks that get no copy now
-	older   bool     // the client would count two copies on one daemon twice
 	// replacing is the disk of a copy that is about to move, although nothing marks it as draining yet.
 	replacing string
 	// MayBeDown lets disks that are down complete the placement, if the set's MinCopies fit on others.
@@ -180,7 +178,7 @@ func (t *Table) place(set *schema.CopySetRecord, n int, w PlacementHints) ([]str
 	r := t.placementRequest(set, n, w)
 	for _, c := range set.Copies {
 		if o := t.CopyMoves[c.CopyID]; o != nil && n == 1 && (widest.Check(r, o.To) == nil ||
-			!w.older && widest.Check(t.displacing(r, o.DaemonID, o.To), o.To) == nil) {
+			widest.Check(displacing(r, o.DaemonID, o.To), o.To) == nil) {
 			return []string{o.To}, nil
 		}
 	}
@@ -217,9 +215,6 @@ func (t *Table) placementRequest(set *schema.CopySetRecord, n int, w PlacementHi
 
 // RequestExcluding is placementRequest for a caller that has excluded the unreachable disks.
 func (t *Table) RequestExcluding(set *schema.CopySetRecord, n int, w PlacementHints) placement.Request {
-	if set.IsSpread() {
-		w.Exclude = slices.Concat(w.Exclude, t.olderDisks())
-	}
 	r := placement.Request{
 		Replicas: n, ReplicaBytes: t.largest(set), FailureDomain: placement.FailureDomain(set.FailureDomain), Labels: set.Labels,
 		Exclude: w.Exclude,
@@ -273,16 +268,13 @@ func (s *Service) FirstCopies(
 	ctx context.Context, tx *txn.Txn, volumeID string, origin *schema.VolumeOrigin, set schema.CopySetRecord,
 	w PlacementHints, generation uint64,
 ) error {
-	if err := s.view.RequireLevel(view.ClonesLevel); err != nil {
-		return err
-	}
 	usual := schema.CopySetRecord{MinCopies: 1, WantedCopies: s.DefaultCopies()}
 	if origin != nil {
 		usual = s.view.CopySetOf(origin.VolumeID)
 	}
 	set.MinCopies, set.WantedCopies = cmp.Or(set.MinCopies, usual.MinCopies), cmp.Or(set.WantedCopies, usual.WantedCopies)
 	set = set.InGeneration(generation)
-	if err := cmp.Or(s.view.CheckServersFor(&set), s.view.checkOrigins(origin, &set)); err != nil {
+	if err := s.view.checkOrigins(origin, &set); err != nil {
 		return err
 	}
 	added, _, err := s.view.PlaceCopies(&set, set.Wanted(), w) // they are empty

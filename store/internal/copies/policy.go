@@ -69,8 +69,7 @@ func (s *Service) trySetCopyPolicy(
 	}
 	set.Renumber() // a removal that was decided for the former count must fail
 	if set.Wanted() > before.Wanted() {
-		if err := cmp.Or(s.view.CheckServersFor(&set), CheckWriterLevel(l, v, &set), s.checkNoTarget(ctx, v),
-			s.view.checkOrigins(v.Rec.Origin, &set), s.view.checkRoomFor(&set)); err != nil {
+		if err := cmp.Or(s.view.checkOrigins(v.Rec.Origin, &set), s.view.checkRoomFor(&set)); err != nil {
 			return err
 		}
 	}
@@ -115,7 +114,7 @@ func (s *Service) RestoreCopyCount(ctx context.Context, tx *txn.Txn, v *records.
 	set.Renumber()
 	tx.If(stored.Unchanged())
 	tx.Put(stored.Key, set)
-	return s.view.CheckServersFor(&set)
+	return nil
 }
 
 // Settings are those of store.Options.

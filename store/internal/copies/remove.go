@@ -10,15 +10,14 @@ import (
 	"github.com/gravenio/graven/store/internal/txn"
 )
 
-// auditBeforeRemoval prevents an older gateway from removing a copy before the daemons have audited
-// the remaining copies, which are in next. Such a gateway does not detect missing objects itself,
-// but it repairs the objects that a daemon reports, and repeats its request. Until then the error
-// is ErrConflict.
+// auditBeforeRemoval keeps a copy until the remaining copies, which are in next, are known to be complete; see
+// removalWaits. The gateway repairs the objects that a daemon reports, and repeats its request. Until then the error is
+// ErrConflict.
 func (s *Service) auditBeforeRemoval(
-	ctx context.Context, tx *txn.Txn, v *records.Volume, l *records.Log, rec, next *schema.CopySetRecord,
+	ctx context.Context, tx *txn.Txn, v *records.Volume, rec, next *schema.CopySetRecord,
 ) error {
 	set := rec.Part(next.PartID)
-	if l.Rec.WriterLevel >= schema.SpreadLevel && s.view.mayWantMore(v.ID, set) {
+	if s.view.mayWantMore(v.ID, set) {
 		return fmt.Errorf("volume %s keeps its third copy until it has been compared with its store: %w", v.Rec.Name,
 			refuse.ErrConflict)
 	}
@@ -39,9 +38,8 @@ func (s *Service) auditBeforeRemoval(
 }
 
 // removalWaits reports whether the remaining copies of a volume must be audited or repaired before
-// a copy is removed. A gateway that reports its last segment has checked them itself. The release
-// of the process that repairs a deleted volume is unknown, so such a volume's copies are always
-// audited.
+// a copy is removed. A gateway that reports its last segment has checked them itself. A deleted volume has no such
+// report, so its copies are always audited.
 func (v *View) removalWaits(volumeID string, remaining *schema.CopySetRecord) bool {
 	v.RLock()
 	defer v.RUnlock()
@@ -57,7 +55,7 @@ func (v *View) removalWaits(volumeID string, remaining *schema.CopySetRecord) bo
 			continue
 		}
 		stored := v.t.reported(c)
-		if v.t.Disks[on].audits(remaining) && !AuditSatisfies(stored.Audited, remaining.AuditRound) {
+		if v.t.Disks[on].Rec.Audits && !AuditSatisfies(stored.Audited, remaining.AuditRound) {
 			return true
 		}
 		intact, lacking = intact || stored.Missing == 0, lacking || stored.Missing > 0

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gravenio/graven/internal/release"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/view"
 )
@@ -39,8 +38,8 @@ func (t *Table) VolumesToRepair(on string, after time.Duration) []string {
 		l := t.Logs[v.Rec.LogID]
 		r := t.Reconciliation(v)
 		unreconciled := r.Due && r.MovedFrom == "" && v.Rec.Stores[0].URL == schema.ClusterStore
-		needsOpen := unreconciled || (l.Rec.Epoch > 0 && t.examines(on, v.Rec))
-		if needsOpen || t.somePartNeedsGateway(id, l.Rec.Epoch == 0 && !r.Due) || t.originNeedsGateway(id) {
+		needsOpen := unreconciled || (l.Rec.Epoch > 0 && needsExamining(v.Rec))
+		if needsOpen || t.somePartNeedsGateway(id, l.Rec.Epoch == 0 && !r.Due) {
 			ids = append(ids, id)
 		}
 	}
@@ -67,15 +66,9 @@ func (t *Table) tendedBy(on, id string, after time.Duration) (set schema.CopySet
 	return set, t.repairDisk(&set) == on
 }
 
-// examines reports whether an open by a disk's daemon would tell if an encrypted volume has plain blocks.
-func (t *Table) examines(on string, v *schema.VolumeRecord) bool {
-	return v.Keys != nil && v.PartlyPlain == nil && !v.IsMoving() && t.hasRelease11(on)
-}
-
-// hasRelease11 reports whether a disk's daemon has at least 0.11.0.
-func (t *Table) hasRelease11(on string) bool {
-	d := t.Daemons[DaemonOfDisk(on)]
-	return d != nil && d.Rec != nil && !release.IsBefore(d.Rec.Version, "0.11.0")
+// needsExamining reports whether an open would tell if an encrypted volume has plain blocks.
+func needsExamining(v *schema.VolumeRecord) bool {
+	return v.Keys != nil && v.PartlyPlain == nil && !v.IsMoving()
 }
 
 func (t *Table) somePartNeedsGateway(volumeID string, neverOpened bool) bool {
@@ -85,35 +78,15 @@ func (t *Table) somePartNeedsGateway(volumeID string, neverOpened bool) bool {
 	})
 }
 
-// originNeedsGateway is NeedsGateway for the deleted origins that this clone is responsible for.
-// Older agents can repair a deleted volume only by serving its clone.
-func (t *Table) originNeedsGateway(id string) bool {
-	for seen := map[string]bool{id: true}; ; {
-		o := t.OriginOf(id)
-		if o == nil || seen[o.VolumeID] {
-			return false
-		}
-		seen[o.VolumeID] = true
-		retired, rec := t.Retired[o.VolumeID], t.Sets[o.VolumeID]
-		if retired != nil && rec != nil && len(retired.Clones) > 0 && slices.Min(retired.Clones) == id && rec.ClientLevel() == 0 {
-			if set := rec.InGeneration(t.Generation); t.NeedsGateway(&set, false) {
-				return true
-			}
-		}
-		id = o.VolumeID
-	}
-}
-
 // repairDisk returns the disk whose daemon repairs a copy set: the first by name that has an available
 // complete copy, or any available copy if no copy is known to be complete. Draining daemons come
-// last. A daemon of an older release may be unable to.
+// last.
 func (t *Table) repairDisk(set *schema.CopySetRecord) string {
 	complete, best, draining := set.CompleteCopies(), "", true
 	for i := range set.Copies {
 		c := &set.Copies[i]
 		state, on := t.copyState(c)
-		if state != CopyOK && state != CopyDraining || complete > 0 && !c.Complete ||
-			t.Disks[on].Rec.ClientLevel < set.ClientLevel() {
+		if (state != CopyOK && state != CopyDraining) || (complete > 0 && !c.Complete) {
 			continue
 		}
 		late := state == CopyDraining

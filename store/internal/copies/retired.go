@@ -51,7 +51,9 @@ func (s *Service) retiredCopiesFor(
 			return &copyChange{record: &set}, nil
 		}
 		first := slices.DeleteFunc(found, func(id string) bool { return partid.Of(id) != partid.First || set.CompleteCopies() > 0 })
-		r = &ChangeCopiesRequest{Writer: r.Writer, Number: set.Number, Adopt: first[:min(len(first), set.Most())], Discover: true, ClientLevel: set.ClientLevel()}
+		r = &ChangeCopiesRequest{
+			Writer: r.Writer, Number: set.Number, Adopt: first[:min(len(first), set.Most())], Discover: true,
+		}
 	}
 	tx.If(l.Entry.Unchanged(), stored.Unchanged())
 	return s.tryChangeCopies(ctx, tx, &records.Volume{ID: id, Rec: schema.VolumeRecord{Name: retired.Rec.Name}}, l,

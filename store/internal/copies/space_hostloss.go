@@ -99,7 +99,7 @@ func newLossEstimate(t *Table) *lossEstimate {
 func (t *Table) lossTarget(id string) lossTarget {
 	row := t.Disks[id]
 	to := lossTarget{disk: id, host: t.HostOf(id), room: row.Placeable.FreeBytes}
-	if to.room <= 1 || !t.hasRelease11(id) { // beyond the fill limit, garbage is no excuse
+	if to.room <= 1 { // beyond the fill limit, garbage is no excuse
 		return to
 	}
 	capacity := capacityOf(&row.Rec.Disk)

@@ -12,27 +12,17 @@ import (
 // A copy that is being replaced does not keep its successor out of its failure domain: with as many
 // racks as copies, there is no other place.
 
-// allowsSuccessorInDomain reports whether a successor may be on another daemon of the same failure domain. Older
-// servers would let a gateway remove the only copy of another domain then.
-func (t *Table) allowsSuccessorInDomain() bool { return len(t.ServersBelow(view.DomainsLevel)) == 0 }
-
 // search returns disks of an index for a request. If each failure domain with room has a copy of the part, it
 // tries the domains of the copies that are being replaced.
 func (t *Table) search(
 	index *placement.Index, set *schema.CopySetRecord, r placement.Request, w PlacementHints,
 ) ([]string, error) {
 	ids, err := index.Place(r, t.Random())
-	if err == nil || r.Replicas > 1 || w.older {
+	if err == nil || r.Replicas > 1 {
 		return ids, err
 	}
 	r.Exclude = slices.Concat(r.Exclude, r.Beside)
 	for _, from := range t.vacating(set, w.replacing) {
-		if !t.allowsSuccessorInDomain() {
-			if to, refusal := t.roomiest(index, r, from, t.disksOf[DaemonOfDisk(from)]); refusal == nil {
-				return []string{to}, nil
-			}
-			continue
-		}
 		r.Beside = view.Without(r.Beside, []string{from})
 		if ids, refusal := index.Place(r, t.Random()); refusal == nil {
 			return ids, nil
@@ -55,8 +45,8 @@ func (t *Table) vacating(set *schema.CopySetRecord, replacing string) (disks []s
 }
 
 // displacing returns the request for a target that takes over the copy on another disk.
-func (t *Table) displacing(r placement.Request, from, to string) placement.Request {
-	if from != to && (DaemonOfDisk(from) == DaemonOfDisk(to) || t.allowsSuccessorInDomain()) {
+func displacing(r placement.Request, from, to string) placement.Request {
+	if from != to {
 		r.Beside = view.Without(r.Beside, []string{from})
 	}
 	return r
@@ -67,7 +57,7 @@ func (t *Table) roomiest(
 	index *placement.Index, r placement.Request, from string, candidates []string,
 ) (best string, err error) {
 	for _, to := range candidates {
-		refusal := index.Check(t.displacing(r, from, to), to)
+		refusal := index.Check(displacing(r, from, to), to)
 		if err = cmp.Or(err, refusal); refusal == nil &&
 			(best == "" || t.Disks[to].Placeable.FreeBytes > t.Disks[best].Placeable.FreeBytes) {
 			best = to

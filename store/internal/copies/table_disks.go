@@ -15,7 +15,7 @@ import (
 // unneededCopy is a copy that its daemon has to remove.
 type unneededCopy struct {
 	since  int64  // a revision
-	diskID string // "" in the records of servers older than 0.9.0
+	diskID string // a stored record may lack it
 }
 
 // DiskRow is a store disk's last report, and what follows from it.
@@ -55,9 +55,6 @@ func (t *Table) SetDisk(name string, rec *schema.DiskRecord, mod int64) {
 		row.FailingAt = old.FailingAt
 	}
 	t.Disks[name], t.auditRound = row, max(t.auditRound, rec.AuditRound)
-	if delete(t.older, name); rec.ClientLevel < schema.SpreadLevel {
-		t.older[name] = true
-	}
 	if other := t.Disks[t.diskOwners[rec.DiskID]]; other == nil || other.mod < mod {
 		// the disk may have been moved to this daemon
 		t.diskOwners[rec.DiskID] = name
@@ -79,7 +76,6 @@ func (t *Table) RemoveDisk(name string) {
 	delete(t.complaints, name)
 	delete(t.Disks, name)
 	t.placeDisk(name)
-	delete(t.older, name)
 	if t.diskOwners[row.Rec.DiskID] == name {
 		delete(t.diskOwners, row.Rec.DiskID)
 		for id, other := range t.Disks {

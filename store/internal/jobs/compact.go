@@ -40,7 +40,7 @@ const (
 func admitCompact(r *CreateJobRequest, v *records.OwnVolume, _ *schema.JobVolume) error {
 	if w := v.Log.WriterRec; view.IsGateway(w) && !takesJobs(&v.Log.Rec, r.Kind) {
 		return refuse.As(ErrJobsUnavailable, "the gateway of volume %s on host %s can't compact: "+
-			"upgrade it to 0.12.0 or later, or stop it", v.Rec.Name, w.Host)
+			"stop it first", v.Rec.Name, w.Host)
 	}
 	return nil
 }

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/google/uuid"
@@ -45,10 +44,6 @@ type CreateJobRequest struct {
 	NeedsTaker bool
 	// Yields has a later job cancel this job, instead of being refused because of it.
 	Yields bool
-	// HasNewMembers says that servers before 0.11.0 would pass only a part of Request on.
-	HasNewMembers bool
-	// Compresses says that the job's new volume is to be compressed, which servers before 0.12.0 would leave out.
-	Compresses bool
 	// Request is passed to the job's owners.
 	Request json.RawMessage
 	// IfMatch is the ModRevision that the first volume must have, or 0.
@@ -69,12 +64,6 @@ func (s *Service) CreateJob(ctx context.Context, r CreateJobRequest) (*Job, erro
 		return nil, refuse.Invalid("volumes", "must be 1 to %d volumes, not %d", MaxJobVolumes, len(r.Volumes))
 	}
 	if err := refuse.CheckIdempotencyKey(r.IdempotencyKey); err != nil {
-		return nil, err
-	}
-	if err := s.view.RequireLevel(view.Release11().Level); err != nil && r.HasNewMembers {
-		return nil, err
-	}
-	if err := s.view.RequireLevel(view.Release12().Level); err != nil && (r.Kind == KindCompact || r.Compresses) {
 		return nil, err
 	}
 	job, err := s.create(ctx, r, kind)
@@ -180,8 +169,7 @@ func (c *jobCreation) begin(ctx context.Context, at txn.Point, restored bool) er
 	if err := s.view.WaitRevision(ctx, at.Revision); err != nil {
 		return err
 	}
-	seen, err := s.view.MayCreateJob(records.CallerName(ctx))
-	if err != nil {
+	if err := s.view.MayCreateJob(records.CallerName(ctx)); err != nil {
 		return err
 	}
 	p, _ := caller.In(ctx)
@@ -199,7 +187,8 @@ func (c *jobCreation) begin(ctx context.Context, at txn.Point, restored bool) er
 		return refuse.As(ErrJobsUnavailable, "etcd was restored less than a minute ago, "+
 			"so it may not know all guests yet: repeat the request in a minute")
 	}
-	return lockOutOlderServers(c.tx, at.Cluster, seen)
+	c.tx.If(at.Cluster.Unchanged())
+	return nil
 }
 
 // addNewVolume adds a volume that does not exist yet.
@@ -350,21 +339,17 @@ func (c *jobCreation) addDeadline(ctx context.Context) error {
 	return err
 }
 
-// MayCreateJob returns an error if the cluster takes no job now, and otherwise the view's revision.
-func (v *View) MayCreateJob(creator string) (int64, error) {
+// MayCreateJob returns an error if the cluster takes no job now.
+func (v *View) MayCreateJob(creator string) error {
 	v.RLock()
 	defer v.RUnlock()
-	if older := v.t.ServersBelow(view.JobsLevel); len(older) > 0 || v.Downgrade || v.t.LowestLevel() < view.JobsLevel {
-		return 0, refuse.As(ErrJobsUnavailable, "%s", "jobs need 0.9.0 or later on all API servers, "+
-			"without --allow-downgrade: upgrade "+strings.Join(append(older, "and repeat the request"), ", "))
-	}
 	if v.t.unfinished.Len() >= MaxJobs {
-		return 0, refuse.As(ErrTooManyJobs, "the cluster has %d unfinished jobs, which is the limit: "+
+		return refuse.As(ErrTooManyJobs, "the cluster has %d unfinished jobs, which is the limit: "+
 			"repeat the request when some have ended", MaxJobs)
 	}
 	if v.t.creators[creator] >= MaxClientJobs {
-		return 0, refuse.As(ErrTooManyJobs, "%q has %d unfinished jobs, which is the limit for one client: "+
+		return refuse.As(ErrTooManyJobs, "%q has %d unfinished jobs, which is the limit for one client: "+
 			"repeat the request when some have ended", creator, MaxClientJobs)
 	}
-	return v.At, nil
+	return nil
 }

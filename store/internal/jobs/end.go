@@ -147,7 +147,7 @@ func (j *jobEntries) endWithoutOwner() *jobEnd {
 }
 
 // SweepJobs ends the jobs that must end without a report, and removes the oldest finished jobs above
-// the limit, until ctx ends. All servers do so, since the leader may be of another release.
+// the limit, until ctx ends. All servers do so.
 func (s *Service) SweepJobs(ctx context.Context) error {
 	for wait.Sleep(ctx, sweepEvery) == nil {
 		if err := s.sweepOnce(ctx); err != nil && ctx.Err() == nil {

@@ -36,7 +36,7 @@ var (
 	ErrJobConflict = errors.New("store: another job has not ended")
 	// ErrJobLost: the caller's claim on the job has ended.
 	ErrJobLost = errors.New("store: the caller does not own the job")
-	// ErrJobsUnavailable: a server or a gateway is too old for the job, or etcd has just been restored.
+	// ErrJobsUnavailable: the volume's gateway takes no such job, or etcd has just been restored.
 	ErrJobsUnavailable = errors.New("store: jobs are unavailable")
 	// ErrTooManyJobs: the cluster or the volume has too many unfinished jobs.
 	ErrTooManyJobs = errors.New("store: too many jobs")
@@ -92,7 +92,7 @@ type Job struct {
 	CreatorIsAdmin bool
 	// Owner and WaitsFor are texts for users.
 	Owner, WaitsFor string
-	// OwnerRole is "agent", "gateway" or "command", or "" if an older server has changed the job.
+	// OwnerRole is "agent", "gateway" or "command", or "" if the job's record lacks it.
 	// OwnerHost and OwnerPID are as in the owner's claim.
 	OwnerRole, OwnerHost string
 	OwnerPID             int

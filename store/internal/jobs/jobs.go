@@ -54,7 +54,6 @@ type Table struct {
 	creators   map[string]int                    // how many unfinished jobs each client has, except admins
 	readers    map[string]int                    // how many unfinished jobs read each snapshot, by its ID
 	ofPolicies policyJobs
-	locks      int                 // how many queues have a lock
 	agents     map[string]agentRow // by daemon ID
 }
 

@@ -94,7 +94,7 @@ func admitFlatten(r *CreateJobRequest, v *records.OwnVolume, _ *schema.JobVolume
 	}
 	if w := v.Log.WriterRec; view.IsGateway(w) && !takesJobs(&v.Log.Rec, r.Kind) {
 		return refuse.As(ErrJobsUnavailable, "the gateway of volume %s on host %s can't flatten: "+
-			"upgrade it to 0.9.0 or later, or stop it", v.Rec.Name, w.Host)
+			"stop it first", v.Rec.Name, w.Host)
 	}
 	return nil
 }
@@ -105,7 +105,7 @@ const KindReconfigure = "reconfigure"
 func admitReconfigure(r *CreateJobRequest, v *records.OwnVolume, _ *schema.JobVolume) error {
 	if w := v.Log.WriterRec; view.IsGateway(w) && !takesJobs(&v.Log.Rec, r.Kind) {
 		return refuse.As(ErrJobsUnavailable, "the gateway of volume %s on host %s can't change its log: "+
-			"upgrade it to 0.11.0 or later, or stop it", v.Rec.Name, w.Host)
+			"stop it first", v.Rec.Name, w.Host)
 	}
 	return nil
 }

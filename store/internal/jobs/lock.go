@@ -73,20 +73,6 @@ func (s *Service) CheckUnused(ctx context.Context, tx *txn.Txn, v *records.OwnVo
 	return nil
 }
 
-// lockOutOlderServers stops servers that would ignore a lock. seen is the revision at which no such
-// server was announced.
-func lockOutOlderServers(tx *txn.Txn, cluster etcd.Entry, seen int64) error {
-	rec, err := txn.Decode[schema.ClusterRecord](cluster)
-	tx.If(cluster.Unchanged())
-	if err != nil || rec.V >= schema.LockedVersion {
-		return err
-	}
-	rec.V = schema.LockedVersion
-	tx.If(txn.NothingNewer(schema.PrefixServers, seen))
-	tx.RaiseCluster(rec)
-	return nil
-}
-
 // CheckLock returns the job that keeps the caller from becoming the writer of a volume's log, or else
 // adds the comparison that guards this. A recovering writer may always open the log: it does not
 // change the disk, and gives way to the job's owner.

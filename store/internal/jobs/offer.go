@@ -136,7 +136,7 @@ func (t *Table) waitsFor(id string, row *JobRow) (text string, needsOwner bool) 
 			"and mount its folder if it has one; "+
 			"or run `graven job wait %s` on a host that has the file", row.Rec.Target, id), true
 	case len(n.stores) == 0:
-		return fmt.Sprintf("an agent of 0.9.0 or later that is up and takes jobs; or run `graven job wait %s`", id), true
+		return fmt.Sprintf("an agent that is up and takes jobs; or run `graven job wait %s`", id), true
 	}
 	return fmt.Sprintf("an agent that reaches %s: name the place in an agent's --job-store, or run `graven job wait %s` on a host that reaches it",
 		strings.Join(slices.Compact(n.stores), " and "), id), true

@@ -110,7 +110,7 @@ func NewVolumeID(ctx context.Context, name string, from *view.SnapshotOf, adopts
 	return v.VolumeID, nil
 }
 
-// WantsEncryption reports whether a call belongs to a job for an encrypted volume. An owner of 0.9.0 ignores that.
+// WantsEncryption reports whether a call belongs to a job for an encrypted volume.
 func WantsEncryption(ctx context.Context) bool {
 	var r struct {
 		Encrypt   bool   `json:"encrypt"`

@@ -128,17 +128,12 @@ func (t *Table) countJob(rec *schema.JobRecord, n int) {
 }
 
 func (t *Table) setQueue(id string, rec *schema.JobQueueRecord) {
-	if old := t.Queues[id]; old != nil && old.Lock() != nil {
-		t.locks--
-	}
 	if delete(t.Queues, id); rec == nil {
 		t.Link(id, "")
 		return
 	}
 	t.Link(id, allJobs) // a change of the volume may let an agent take the job
-	if t.Queues[id] = rec; rec.Lock() != nil {
-		t.locks++
-	}
+	t.Queues[id] = rec
 }
 
 // jobChanged wakes the calls that wait for a job, and for the jobs of its volumes.
@@ -282,9 +277,6 @@ func (t *Table) mustEnd(id string, rec *schema.JobRecord) bool {
 
 // QueueOf returns a volume's unfinished jobs, or nil.
 func (t *Table) QueueOf(volumeID string) *schema.JobQueueRecord { return t.Queues[volumeID] }
-
-// HasLocks reports whether a job has locked any volume.
-func (t *Table) HasLocks() bool { return t.locks > 0 }
 
 // HasLockOwner reports whether a job has locked a volume, and has an owner.
 func (t *Table) HasLockOwner(volumeID string) bool {

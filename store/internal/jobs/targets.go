@@ -15,7 +15,6 @@ import (
 	"github.com/gravenio/graven/store/internal/records"
 	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
-	"github.com/gravenio/graven/store/internal/view"
 )
 
 // The kinds of jobs that policies create, and that use a backup target.
@@ -144,7 +143,7 @@ func (c *jobCreation) addTarget() error {
 		return refuse.Invalid("target", "%s, not %q", schedule.NameRule, refuse.Clip(name))
 	}
 	c.rec.V, c.rec.Target, c.rec.Apart = schema.ProtectedVersion, c.req.Target, c.kind.Apart
-	return c.s.view.RequireLevel(view.ProtectionLevel)
+	return nil
 }
 
 // addStoredVolume adds a volume whose backups may have outlasted it. The job's owner checks the creator's rights.

@@ -13,7 +13,6 @@ import (
 	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
-	"github.com/gravenio/graven/store/internal/view"
 )
 
 // maxPolicies limits the policies of a cluster.
@@ -37,9 +36,6 @@ func (s *Service) SetPolicy(ctx context.Context, p schedule.Policy) error {
 	if e, ok := errors.AsType[*schedule.RuleError](err); ok {
 		return refuse.Invalid(e.Member, "%s", e.Rule)
 	}
-	if err := s.view.RequireLevel(view.ProtectionLevel); err != nil {
-		return err
-	}
 	if err := s.view.checkDefault(p); err != nil {
 		return err
 	}
@@ -56,11 +52,6 @@ func (s *Service) SetPolicy(ctx context.Context, p schedule.Policy) error {
 		if !row.Exists() && len(s.view.Policies()) >= maxPolicies {
 			return refuse.As(refuse.ErrConflict, "the cluster has %d policies, which is the limit: remove one",
 				maxPolicies)
-		}
-		if p.NeedsRelease11() {
-			if err := s.view.UseRelease(ctx, s.DB, tx, view.Release11(), "this setting of a policy"); err != nil {
-				return err
-			}
 		}
 		next := schema.PolicyRecord{Header: schema.NewHeader(), Policy: p, ChangedAt: row.Rec.ChangedAt}
 		next.Generation = cluster.Generation

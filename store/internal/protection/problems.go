@@ -169,8 +169,6 @@ func (t *Table) cause(v volume, kind, target string) string {
 		return "etcd was restored: run `graven volume reconcile`"
 	case !t.isReady(v):
 		return "the volume's import is unfinished"
-	case t.RequireLevel(view.ProtectionLevel) != nil:
-		return "an API server is older than 0.10.0"
 	case why != "":
 		return why
 	case kind == jobs.KindFollow:

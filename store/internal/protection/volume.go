@@ -18,7 +18,6 @@ import (
 	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
-	"github.com/gravenio/graven/store/internal/view"
 )
 
 // maxVolumeTargets limits the targets that a volume's record has.
@@ -69,9 +68,6 @@ type Report struct {
 type editor func(context.Context, *txn.Txn, *records.Volume, *records.Log, *schema.ProtectionRecord) (string, error)
 
 func (s *Service) change(ctx context.Context, idOrName string, edit editor) error {
-	if err := s.view.RequireLevel(view.ProtectionLevel); err != nil {
-		return err
-	}
 	return s.DB.Run(ctx, "protection of volume "+idOrName, func(ctx context.Context, tx *txn.Txn) error {
 		v, err := s.ReadVolume(ctx, idOrName)
 		if err != nil {
@@ -149,7 +145,7 @@ func (s *Service) AddFirst(ctx context.Context, tx *txn.Txn, volumeID string, lo
 		return err
 	}
 	tx.Put(schema.PrefixProtection+volumeID, v.ProtectionRecord)
-	return s.view.RequireLevel(view.ProtectionLevel)
+	return nil
 }
 
 // apply changes a volume's record.

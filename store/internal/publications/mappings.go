@@ -16,7 +16,6 @@ import (
 	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
-	"github.com/gravenio/graven/store/internal/view"
 )
 
 // MapRequest asks for a mapping.
@@ -81,9 +80,6 @@ func (s *Service) addMapping(ctx context.Context, h *records.Hosts, c *publicati
 	if err := s.view.WaitRevision(ctx, h.Log.AsOf.Revision); err != nil {
 		return err
 	}
-	if err := s.allowMappings(ctx, c.tx); err != nil {
-		return err
-	}
 	former := c.roster.MappingOf(r.Client)
 	isNew := former.ID == ""
 	switch {
@@ -136,11 +132,6 @@ func (s *Service) CheckNotMapped(ctx context.Context, tx *txn.Txn, v *records.Vo
 	}
 	tx.If(hosts.Unchanged())
 	return nil
-}
-
-// allowMappings stops the servers that would drop a roster's mappings.
-func (s *Service) allowMappings(ctx context.Context, tx *txn.Txn) error {
-	return s.view.UseRelease(ctx, s.DB, tx, view.Release12(), "a mapping for NVMe")
 }
 
 // mappingFor returns the mapping that a request asks for.

@@ -69,8 +69,6 @@ func (t *Table) whyGatewayMoves(id string) (why string, _ moveCause) {
 	case p.Stopping, !present:
 	case slices.Contains(p.Failed, p.DaemonID):
 		return "the gateway fails on " + agent + ": " + p.Error, moveOrdered
-	case t.isTooOld(p.DaemonID, id):
-		return agent + " has a release without NVMe", moveOrdered
 	case proxy.Gateways == 0:
 		return agent + " gives its gateways up", moveOrdered
 	case d.Rec.Draining:
@@ -104,27 +102,13 @@ func (t *Table) gatewayHost(id string, except []string) (best string) {
 	t.proxies.Scan(func(daemonID string, p proxyRow) bool {
 		d := t.Daemons[daemonID]
 		able := d != nil && d.Rec != nil && d.State() == view.DaemonUp && t.hosted[daemonID] < p.Gateways &&
-			jobs.ReachesAll(p.Stores, stores) && !slices.Contains(except, daemonID) && !t.isTooOld(daemonID, id)
+			jobs.ReachesAll(p.Stores, stores) && !slices.Contains(except, daemonID)
 		if able && (best == "" || cmp.Or(near[best]-near[daemonID], t.hosted[daemonID]-t.hosted[best]) < 0) {
 			best = daemonID
 		}
 		return true
 	})
 	return best
-}
-
-// isTooOld reports whether an agent's gateway would refuse a volume's NVMe hosts. The first mapping waits for the
-// upgrade of all agents, but an older one can join afterwards.
-func (t *Table) isTooOld(daemonID, volumeID string) bool {
-	route := t.routes[volumeID]
-	return route != nil && len(route.Mappings) > 0 && view.Release12().IsAbove(t.Daemons[daemonID])
-}
-
-// predatesMappings reports whether an agent has a release without NVMe.
-func (v *View) predatesMappings(daemonID string) bool {
-	v.RLock()
-	defer v.RUnlock()
-	return view.Release12().IsAbove(v.t.Daemons[daemonID])
 }
 
 // firstGatewayHost is gatewayHost for a new publication.
@@ -134,9 +118,6 @@ func (v *View) firstGatewayHost(id string) (daemonID string, _ error) {
 	vol := v.t.Volumes[id]
 	if v.t.VolumeLog(id) == nil {
 		return "", fmt.Errorf("volume %s: %w", id, refuse.ErrNotFound)
-	}
-	if err := v.t.RequireLevel(view.SpreadLevel); err != nil {
-		return "", err
 	}
 	var why string
 	switch daemonID = v.t.gatewayHost(id, nil); {

@@ -31,7 +31,7 @@ const leaveTime = time.Second
 // from the name of a local gateway on that machine.
 func HostOfAgent(daemonID string) string { return "agent " + daemonID }
 
-// HostsRecord returns the record of a volume's hosts. Older servers can't read one with a publication.
+// HostsRecord returns the record of a volume's hosts.
 func HostsRecord(generation uint64, list hostlist.List, p *schema.Publication, r roster.Roster) schema.HostsRecord {
 	rec := schema.HostsRecord{Header: schema.NewHeader(), Generation: generation, List: list, Publication: p, Roster: r}
 	if p != nil {
@@ -67,7 +67,6 @@ type publicationChange struct {
 	tx                  *txn.Txn
 	kind                schema.JournalKind
 	detail              string // for the journal, or ""
-	isAgentTooOld       bool   // the report is from an agent that can't serve the volume's mappings
 	isUnfenced          bool   // a replica still sees the gateway of Publication.Fence
 }
 

@@ -81,7 +81,6 @@ func (s *Service) ReportPublication(
 		if h.Record.Generation < h.Generation && hmac.Equal([]byte(r.Ticket), []byte(r.ticket(id, h.ID))) {
 			return s.reinstate(ctx, h, c, &r)
 		}
-		c.isAgentTooOld = len(c.roster.Mappings) > 0 && s.view.predatesMappings(r.DaemonID)
 		c.isUnfenced = c.Publication != nil && s.view.isConnected(h.ID, c.Fence)
 		return c.takeReport(h, &r)
 	}
@@ -149,9 +148,6 @@ func (c *publicationChange) takeReport(h *records.Hosts, r *PublicationReport) e
 	if r.Clients != nil {
 		c.Connections = stamped(r.Clients.Connections, c.Connections)
 		c.takeConfirmation(r.Clients.Roster)
-		if r.Clients.Number == c.roster.Number && len(r.Clients.Dormant) == 0 { // a gateway of 0.9.0 would not report the next write
-			c.roster = c.roster.Resume("")
-		}
 	}
 	if r.Change == nil || r.Known != c.roster.Number || c.Stopping {
 		return nil
@@ -166,7 +162,6 @@ func (c *publicationChange) takeReport(h *records.Hosts, r *PublicationReport) e
 // clients since the rollback hides that, and the gateway would ignore the change.
 func (c *publicationChange) takeConfirmation(gateways roster.Roster) {
 	switch {
-	case c.isAgentTooOld: // its gateway drops the mappings, and is about to be replaced
 	case gateways.Number < c.roster.Number, c.roster.IsKeptBy(gateways):
 		c.Confirmed = max(c.Confirmed, min(gateways.Number, c.roster.Number))
 	case c.Confirmed < c.roster.Number:
@@ -201,11 +196,6 @@ func (s *Service) reinstate(ctx context.Context, h *records.Hosts, c *publicatio
 		c.roster = r.Clients.Roster
 	} else { // the gateway may stem from the restore of an older backup
 		c.roster = c.roster.DoubtMappings()
-	}
-	if len(c.roster.Mappings) > 0 { // the hosts keep their disks even if the gate is refused
-		if err := s.allowMappings(ctx, c.tx); err != nil {
-			s.Log.Warn("a volume has mappings, which older servers would drop", "volume", h.Rec.Name, "error", err)
-		}
 	}
 	c.tx.If(h.Log.Entry.Unchanged())
 	c.detail = fmt.Sprintf("still published on agent %s, after etcd was restored", r.DaemonID)

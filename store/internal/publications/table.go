@@ -31,7 +31,7 @@ type Route struct {
 	Owner             string
 	Groups            []string
 
-	// These are only for volumes with mappings. So other routes have the version that older servers give them.
+	// These are only for volumes with mappings.
 	Mappings []roster.Mapping `json:",omitempty"`
 	Size     int64            `json:",omitempty"`
 	Portals  []string         `json:",omitempty"` // set only by AnnounceProxy

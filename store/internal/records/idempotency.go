@@ -45,8 +45,7 @@ func Replay[T any](e etcd.Entry, hash string) (*T, error) {
 }
 
 // Idempotency is what etcd has under an idempotency key. Keys belong to their callers. The first caller
-// of a key takes the shared place, where servers of 0.9.0 look for a repetition, too. Each other caller
-// takes a place of its own.
+// of a key takes the shared place. Each other caller takes a place of its own.
 type Idempotency struct {
 	caller      string
 	shared, own *txn.Row[schema.IdempotencyRecord] // nil for a request without a key

@@ -61,9 +61,8 @@ type OwnVolume struct {
 	Served    bool
 	Outdated  bool // the list is from a backup of etcd
 
-	Log        *Log
-	List       *SnapshotList
-	TakesTasks uint64 // the epoch of the writer that has reported the list, if it waits for tasks
+	Log  *Log
+	List *SnapshotList
 }
 
 // ReadForSnapshot is ReadOwnVolume for a volume that is not being deleted, and whose name is certain.
@@ -109,8 +108,5 @@ func (s *Reader) ReadOwnVolume(ctx context.Context, idOrName string) (*OwnVolume
 		Volume: v, Snapshots: list.Snapshots, Served: l.WriterRec != nil && !l.WriterRec.Recovering, Log: l, List: list,
 	}
 	out.Outdated = restored.Due
-	if list.Waits {
-		out.TakesTasks = list.Epoch
-	}
 	return out, nil
 }

@@ -33,7 +33,7 @@ var (
 	ErrDaemonBusy          = errors.New("store: daemon is in use")
 	ErrLogInUse            = errors.New("store: log is in use")
 	ErrVolumeLog           = errors.New("store: log belongs to a volume")
-	ErrOlderServers        = errors.New("store: this can't be done while API servers of an older release run")
+	ErrNotUpgraded         = errors.New("store: some API servers or agents are not upgraded yet")
 	ErrNotServed           = errors.New("store: no gateway serves the volume")
 	ErrOtherHost           = errors.New("store: another host has the volume")
 	ErrGatewaySilent       = errors.New("store: the volume's gateway does not answer")

@@ -15,7 +15,7 @@ import (
 )
 
 // A clone that etcd has forgotten gets a clone record under its origin, but no volume record. So
-// every rule that protects clones protects it, on older servers too, until it is adopted.
+// every rule that protects clones protects it until it is adopted.
 
 // Hold says that a volume's checkpoint keeps a snapshot for a clone.
 type Hold struct {

@@ -83,7 +83,8 @@ func (s *Detector) LoadIdentity(ctx context.Context, due NewGeneration) (*Identi
 
 // LoadCluster returns the cluster's record. If the record names another etcd, this etcd was created
 // from a backup; if its generation is too low, etcd was rolled back under the same ID. In both
-// cases a new generation starts: one server writes it, and all others read it.
+// cases a new generation starts: one server writes it, and all others read it. A record below schema.ClusterVersion is
+// raised to that version.
 func (s *Detector) LoadCluster(
 	ctx context.Context, due NewGeneration,
 ) (rec schema.ClusterRecord, id *Identity, err error) {
@@ -91,13 +92,16 @@ func (s *Detector) LoadCluster(
 	err = s.db.Run(ctx, "record etcd's ID", func(ctx context.Context, tx *txn.Txn) error {
 		var e etcd.Entry
 		rec, e, id.EtcdID, err = readOrMake(ctx, s, schema.KeyCluster, func() schema.ClusterRecord {
-			return schema.ClusterRecord{Header: schema.NewHeader(), ClusterID: uuid.NewString(), CreatedAt: time.Now().UTC()}
+			return schema.ClusterRecord{
+				Header: schema.Header{V: schema.ClusterVersion}, ClusterID: uuid.NewString(), CreatedAt: time.Now().UTC(),
+			}
 		}, schema.Decode[schema.ClusterRecord])
 		id.Mod = e.ModRevision
-		if err != nil || rec.EtcdID == EtcdName(id.EtcdID) && rec.Generation >= due.Least {
+		isCurrent := rec.EtcdID == EtcdName(id.EtcdID) && rec.Generation >= due.Least
+		if err != nil || (isCurrent && rec.V >= schema.ClusterVersion) {
 			return err
 		}
-		if rec.EtcdID != "" {
+		if !isCurrent && rec.EtcdID != "" {
 			s.startGeneration(ctx, tx, &rec, id.EtcdID, due)
 			lease, _, err := s.etcd.GrantLease(ctx, restoredTTL)
 			if err != nil {
@@ -106,7 +110,7 @@ func (s *Detector) LoadCluster(
 			tx.Put(schema.KeyRestored, schema.NewHeader(), clientv3.WithLease(lease))
 			tx.Put(schema.KeyLastRestore, schema.NewHeader())
 		}
-		rec.EtcdID = EtcdName(id.EtcdID)
+		rec.V, rec.EtcdID = max(rec.V, schema.ClusterVersion), EtcdName(id.EtcdID)
 		tx.If(e.Unchanged())
 		tx.Put(schema.KeyCluster, rec)
 		err := tx.Commit(ctx)

@@ -28,8 +28,8 @@ import (
 // The revision alone proves nothing once the rolled back etcd has passed it, and in a quiet cluster the start of the
 // servers can suffice for that. The replicas still protect a log then, but only etcd knows which clients have lost a
 // published volume. So a watermark also has the *roster revision*: that of the last change of any volume's clients.
-// Only another such change raises it. It has a proof of its own, because a rollback of a machine may also bring back a
-// server of 0.11.0, which must still accept the first proof.
+// Only another such change raises it. It has a proof of its own, because the watermarks that agents have stored may
+// lack it.
 
 // EtcdMark is a revision watermark: a revision that etcd had reached in a cluster generation. The
 // zero value is none.

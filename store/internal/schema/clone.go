@@ -36,8 +36,7 @@ const (
 )
 
 // RetiredRecord keeps the objects of a deleted volume for its clones. The deletion of the last
-// clone removes the objects and then this record. Older servers don't know this table, so they
-// never mistake the objects for the remains of an interrupted deletion.
+// clone removes the objects and then this record.
 type RetiredRecord struct {
 	Header
 	RetiredVolume
@@ -47,7 +46,7 @@ type RetiredRecord struct {
 	// AllClones says that Clones has always been complete. It is false for an adopted volume, whose
 	// clones are adopted one at a time.
 	AllClones bool `json:"all_clones,omitempty"`
-	// Saving is zero unless the volume had compressed objects, which need Release12Version.
+	// Saving is zero unless the volume had compressed objects.
 	Saving Saving `json:"saving,omitzero"`
 }
 

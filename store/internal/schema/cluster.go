@@ -16,7 +16,7 @@ type ClusterRecord struct {
 }
 
 // newestSchema is the highest schema version in which this program reads the record.
-func (ClusterRecord) newestSchema() int { return Release12Version }
+func (ClusterRecord) newestSchema() int { return RaisedClusterVersion }
 
 // WatermarkKeyRecord is the key with which servers sign revision watermarks.
 type WatermarkKeyRecord struct {
@@ -24,14 +24,11 @@ type WatermarkKeyRecord struct {
 	Secret []byte `json:"secret"`
 }
 
-// Level says which records an API server can handle. Package view lists the levels.
-type Level int
-
 // ServerRecord announces a running server's level, which says which records the server can handle.
 // The record shares the lease of the server's key in the leader election.
 type ServerRecord struct {
 	Header
-	Level Level `json:"level"`
+	Level int `json:"level"`
 }
 
 // IdempotencyRecord is the stored response to a request with an idempotency key. Hash identifies
@@ -40,5 +37,5 @@ type IdempotencyRecord struct {
 	Header
 	Hash   string          `json:"hash"`
 	Answer json.RawMessage `json:"answer"`
-	Caller string          `json:"caller,omitempty"` // "" without identities, and from servers before 0.10.0
+	Caller string          `json:"caller,omitempty"` // "" without identities
 }

@@ -13,11 +13,8 @@ const (
 	DefaultCopies = 2
 	// MaxWanted is the highest number of copies that a volume can want.
 	MaxWanted = 3
-	// SpreadVersion is the schema version of a copy set that wants three copies, or has several parts. It stops
-	// servers older than 0.9.0, which would have the third copy removed, and drop the parts.
+	// SpreadVersion is the schema version of a copy set that wants three copies, or has several parts.
 	SpreadVersion = 2
-	// SpreadLevel is the first level of clients that maintain three copies, and know parts.
-	SpreadLevel int = 1
 )
 
 // CopySetRecord lists the copies of a volume. It exists as long as the volume or a clone needs the
@@ -72,15 +69,6 @@ func (c *CopySetRecord) Want(n int) {
 
 // Most returns how many copies the set can have while all but one are being replaced.
 func (c *CopySetRecord) Most() int { return 2*c.Wanted() - 1 }
-
-// ClientLevel returns the lowest level of the clients that may change the set.
-func (c *CopySetRecord) ClientLevel() int {
-	sharesDaemon := func(r CopyRecord) bool { return r.Replaces != "" && c.Find(r.Replaces) != nil } // older clients would count both
-	if c.Wanted() > DefaultCopies || c.IsSpread() || slices.ContainsFunc(c.Copies, sharesDaemon) {
-		return SpreadLevel
-	}
-	return 0
-}
 
 // InGeneration returns a copy of the set that is valid in this cluster generation.
 func (c CopySetRecord) InGeneration(generation uint64) CopySetRecord {

@@ -27,7 +27,7 @@ type DiskRecord struct {
 	Draining bool `json:"draining,omitempty"`
 }
 
-// A further disk of a daemon stops servers older than 0.9.0, which would take its copies for lost.
+// The record of a further disk of a daemon has SpreadVersion.
 func (DiskRecord) newestSchema() int { return SpreadVersion }
 
 // UnreachableDisk returns the daemon's failure to connect to another daemon's disk, or nil if the
@@ -62,7 +62,7 @@ type Disk struct {
 	Untested bool `json:"untested,omitempty"`
 	// Audits says that the daemon supports audits of copies; see store.CopyAudit.
 	Audits bool `json:"audits,omitempty"`
-	// ClientLevel says which volumes the daemon can open to repair their copies.
+	// ClientLevel is the agent's release.ClientLevel.
 	ClientLevel int `json:"client_level,omitempty"`
 	// Weight scales the disk's share of the data; 0 means 1. With ZeroWeight, the disk gets no new copies.
 	Weight     float64 `json:"weight,omitempty"`

@@ -10,8 +10,7 @@ import (
 // DiskChangesRecord says how a disk's last report differs from its DiskRecord, the base. Most reports change only a
 // few sizes, and etcd keeps each revision of a key for an hour or two.
 //
-// Servers before 0.10.0 ignore it, and see an earlier report. So whatever makes a disk or a copy unfit goes into the
-// base.
+// Whatever makes a disk or a copy unfit goes into the base.
 type DiskChangesRecord struct {
 	Header
 	// Base is the ReportedAt of the base, which a drain or an audit round leaves as it is. With another base, the

@@ -37,7 +37,6 @@ func TestDiskChangesGiveTheReport(t *testing.T) {
 	}
 }
 
-// An older server reads only the base.
 func TestFailuresNeedANewBase(t *testing.T) {
 	t.Parallel()
 	base := DiskRecord{Header: NewHeader(), Copies: []StoredCopy{{CopyID: "a"}}}

@@ -13,8 +13,8 @@
 //
 // # What it assumes
 //
-// An older server drops unknown members when it rewrites a record. A new fact that must survive
-// such a rewrite needs its own key, as [BlockSizeRecord] has.
+// A server of the previous release drops unknown members when it rewrites a record. The transaction that writes a new
+// member which must survive therefore raises the cluster's record to [RaisedClusterVersion].
 //
 // # Concurrency
 //

@@ -5,32 +5,21 @@ import (
 	"fmt"
 )
 
-// Version is the schema version of all values, except for KeyRingVersion, GuardedVersion, LockedVersion, SpreadVersion, PublishedVersion and StagedVersion.
+// Version is the schema version of all values, except for those that have a constant of their own.
 const Version = 1
 
 // KeyRingVersion is the schema version of the grant keys. Version 1 had a single key; the first
 // change converts the record.
 const KeyRingVersion = 2
 
-// GuardedVersion is the schema version of the cluster record while etcd has records that servers
-// older than 0.4.0 would mishandle. Every server reads the cluster record with each request to
-// etcd, so a server that does not know this version stops.
-//
-// Servers of 0.4.0 to 0.6.0 handle all records correctly, but don't know this version either. They
-// announce their level even while they can't read the cluster record, and the record keeps version
-// 1 as long as such a server runs.
-const GuardedVersion = 2
+// ClusterVersion is the lowest schema version of the cluster's record once a server of this release has started.
+// Every server reads that record with each request to etcd, so a server that does not know its version stops. Stored
+// records may also have the versions 1 to 4, which have the same members. The version never falls.
+const ClusterVersion = 5
 
-// LockedVersion is the schema version of the cluster record while a job has locked a volume. It stops
-// servers older than 0.9.0, which would let a guest open the volume.
-const LockedVersion = 3
-
-// Release11Version is the schema version of the cluster record once any record has had a member that servers older
-// than 0.11.0 would drop or ignore. Unlike the versions before it, it never falls again.
-const Release11Version = 4
-
-// Release12Version is Release11Version for servers older than 0.12.0.
-const Release12Version = 5
+// RaisedClusterVersion is the schema version of the cluster's record once any record has had a member that the previous
+// release would drop or ignore; see view.View.UseRelease.
+const RaisedClusterVersion = 6
 
 // Header begins every record. V is the record's schema version.
 type Header struct {
@@ -51,8 +40,8 @@ type Record interface {
 	newestSchema() int
 }
 
-// Decode decodes a value. It refuses other schema versions, because an older server must not
-// misread a newer record.
+// Decode decodes a value. It refuses other schema versions, because a server must not misread the record of a later
+// release.
 func Decode[T Record](key string, value []byte) (T, error) {
 	var rec T
 	if err := json.Unmarshal(value, &rec); err != nil {

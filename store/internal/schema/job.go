@@ -43,7 +43,7 @@ type JobRecord struct {
 	Claimed    bool   `json:"claimed,omitempty"`
 	Owner      string `json:"owner,omitempty"`
 	Cancelling bool   `json:"cancelling,omitempty"`
-	// OwnerRole, OwnerHost and OwnerPID say for programs what Owner says for users. Servers before 0.10.0 drop them.
+	// OwnerRole, OwnerHost and OwnerPID say for programs what Owner says for users.
 	OwnerRole string `json:"owner_role,omitempty"`
 	OwnerHost string `json:"owner_host,omitempty"`
 	OwnerPID  int    `json:"owner_pid,omitempty"`

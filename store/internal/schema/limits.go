@@ -1,6 +1,6 @@
 package schema
 
-// The tables of limits and quotas, and their prefixes. Servers older than 0.10.0 ignore them.
+// The tables of limits and quotas, and their prefixes.
 const (
 	TableLimits  = "limits"
 	TableQuotas  = "quotas"
@@ -15,7 +15,7 @@ type VolumeLimits struct {
 	IOPS           int64   `json:"iops,omitempty"`
 	BytesPerSecond int64   `json:"bytes_per_second,omitempty"`
 	BurstSeconds   float64 `json:"burst_seconds,omitempty"`
-	// Locked lets only admins change the limits. It needs Release11Version.
+	// Locked lets only admins change the limits.
 	Locked bool `json:"locked,omitempty"`
 }
 
@@ -29,7 +29,7 @@ type LimitsRecord struct {
 type QuotaAmount struct {
 	SizeBytes int64 `json:"size_bytes,omitempty"`
 	Volumes   int64 `json:"volumes,omitempty"`
-	// LogBytes is the sum of the capacities of all logs, with or without a volume. It needs Release11Version.
+	// LogBytes is the sum of the capacities of all logs, with or without a volume.
 	LogBytes int64 `json:"log_bytes,omitempty"`
 }
 

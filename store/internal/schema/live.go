@@ -12,7 +12,7 @@ import (
 const (
 	// plainBytes is the size above which a live record is compressed.
 	plainBytes = 512 << 10
-	// plainReplicas is the number of replicas above which a record with PackEarly is compressed.
+	// plainReplicas is the number of replicas above which a record is compressed.
 	plainReplicas = 128
 	// inventoryBytes limits the size of a decompressed inventory.
 	inventoryBytes = 16 << 20
@@ -42,8 +42,6 @@ type LiveRecord struct {
 	Outdated bool `json:"outdated,omitempty"`
 	// KeysVersion is the version of the grant keys that the daemon has stored.
 	KeysVersion uint64 `json:"keys_version,omitempty"`
-	// PackEarly says that all servers read Packed. It is not stored.
-	PackEarly bool `json:"-"`
 }
 
 // LiveState is the part of a LiveRecord that placement needs. To decode it skips the inventory.
@@ -56,7 +54,7 @@ type LiveState struct {
 // MarshalJSON implements json.Marshaler.
 func (l LiveRecord) MarshalJSON() ([]byte, error) {
 	type plain LiveRecord
-	if !l.PackEarly || len(l.Replicas) <= plainReplicas {
+	if len(l.Replicas) <= plainReplicas {
 		if b, err := json.Marshal(plain(l)); err != nil || len(b) <= plainBytes {
 			return b, err
 		}

@@ -33,12 +33,11 @@ type LogRecord struct {
 	// gateway opens the log.
 	LostGateway *string `json:"lost_gateway,omitempty"`
 	// Rewritten says that a command has opened the log to change the volume's disk, and no gateway
-	// has opened the log since. The flag is in this record so that older servers, which drop
-	// unknown members, clear it with each open.
+	// has opened the log since.
 	Rewritten bool `json:"rewritten,omitempty"`
-	// Unserved says that no gateway has opened the log of a new volume yet. Older servers drop it, too.
+	// Unserved says that no gateway has opened the log of a new volume yet.
 	Unserved bool `json:"unserved,omitempty"`
-	// Tenure names the last writer that may have changed the volume's disk. Older servers drop it, too.
+	// Tenure names the last writer that may have changed the volume's disk.
 	Tenure hostlist.Tenure `json:"tenure,omitzero"`
 	// ReportedEpoch is the last epoch whose writer has reported which replicas are behind.
 	ReportedEpoch uint64    `json:"told_epoch,omitempty"`
@@ -52,7 +51,7 @@ type LogRecord struct {
 	Placement PlacementRules `json:"placement,omitzero"`
 	// TakesJobs has the kinds of jobs that the newest writer claims, separated by commas.
 	TakesJobs string `json:"takes_jobs,omitempty"`
-	// WriterLevel is the client level that the last writer has announced.
+	// WriterLevel is the last writer's release.ClientLevel, or 0.
 	WriterLevel int `json:"writer_level,omitempty"`
 	// Succeeds is the ID of the volume's log whose place this log is to take, or has taken, by a handover.
 	Succeeds string `json:"succeeds,omitempty"`
@@ -192,8 +191,7 @@ type ReplicaRecord struct {
 	Behind bool `json:"behind,omitempty"`
 }
 
-// TaskID returns the ID of the learner's task. Learners of older releases have none in their
-// record.
+// TaskID returns the ID of the learner's task. The stored record of a learner may have none.
 func (r *ReplicaRecord) TaskID(logID string) string {
 	if r.Operator != "" {
 		return r.Operator
@@ -225,7 +223,7 @@ type Writer struct {
 	Epoch      uint64    `json:"epoch"`
 	Recovering bool      `json:"recovering,omitempty"`
 	Since      time.Time `json:"since"`
-	Identity   string    `json:"identity,omitempty"` // the name in its certificate or token; servers older than 0.10.0 drop it
+	Identity   string    `json:"identity,omitempty"` // the name in its certificate or token
 }
 
 // WriterRecord is the current writer of a log. It expires with the writer's lease.
@@ -233,7 +231,7 @@ type WriterRecord struct {
 	Header
 	Writer
 	TTLSeconds int64 `json:"ttl_seconds"`
-	// KeepsClones says that the writer deletes no snapshot for which a clone waits.
+	// KeepsClones says that the writer deletes no snapshot for which a clone waits. Only the predecessor reads it.
 	KeepsClones bool `json:"keeps_clones,omitempty"`
 }
 

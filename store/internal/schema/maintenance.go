@@ -8,7 +8,7 @@ const (
 	PrefixMaintenance = Prefix + TableMaintenance + "/"
 )
 
-// MaintenanceRecord says that a daemon is in maintenance. Servers older than 0.10.0 ignore it.
+// MaintenanceRecord says that a daemon is in maintenance.
 type MaintenanceRecord struct {
 	Header
 	Until time.Time `json:"until"`

@@ -6,7 +6,7 @@ import (
 	"github.com/gravenio/graven/internal/volumes/schedule"
 )
 
-// The tables of policies, and their prefixes. Servers older than 0.10.0 ignore them.
+// The tables of policies, and their prefixes.
 const (
 	TablePolicies    = "policies"
 	TableProtection  = "protection"
@@ -15,7 +15,7 @@ const (
 )
 
 // ProtectedVersion is the schema version of a standby's volume record, and of an unfinished job with a backup
-// target. It stops servers older than 0.10.0, which would let a guest open the standby, or leave the job queued.
+// target.
 const ProtectedVersion = 2
 
 func (JobRecord) newestSchema() int { return ProtectedVersion }
@@ -26,7 +26,7 @@ type PolicyRecord struct {
 	schedule.Policy
 	// ChangedAt is the time from which the policy's volumes can be late.
 	ChangedAt time.Time `json:"changed_at"`
-	// FreezesSince is when the policy has last begun to freeze guests; zero before 0.12.0.
+	// FreezesSince is when the policy has last begun to freeze guests; a stored record may lack it.
 	FreezesSince time.Time `json:"freezes_since,omitzero"`
 	// Generation is the cluster generation in which an admin has last set the policy.
 	Generation uint64 `json:"generation,omitempty"`
@@ -40,17 +40,15 @@ type ProtectionRecord struct {
 	// Policies has the time at which the volume got each policy.
 	Policies map[string]time.Time `json:"policies,omitempty"`
 	Together string               `json:"together,omitempty"`
-	// Parties has the groups of clients for which Together was set. A server of 0.10.0 drops it, and so only returns
-	// to its own rule: a group has one owner.
+	// Parties has the groups of clients for which Together was set.
 	Parties []string `json:"parties,omitempty"`
 	// ForeignParties are those of Parties that count although the volume has never had their groups: it has
-	// inherited them. A server of 0.11.0 drops it, and so only returns to its own rule.
+	// inherited them.
 	ForeignParties []string `json:"foreign_parties,omitempty"`
 	// Targets is by name.
 	Targets map[string]TargetState `json:"targets,omitempty"`
 	Site    Site                   `json:"site,omitzero"`
-	// NoDefault keeps the default policy from the volume. A server of 0.10.0 may drop it and Claim: it can't run
-	// beside a default policy, and only a restore needs the claim.
+	// NoDefault keeps the default policy from the volume.
 	NoDefault bool   `json:"no_default,omitempty"`
 	Claim     string `json:"claim,omitempty"`
 	// FreezeFailedAt is when FreezeError was reported; zero before 0.12.0.
@@ -95,13 +93,12 @@ type Site struct {
 	Discard bool `json:"discard,omitempty"`
 	// Split says how both sides were written; "" if they were not.
 	Split string `json:"split,omitempty"`
-	// Source is nil until the volume has followed with 0.11.0 or later.
+	// Source may be nil in a stored record, until the volume follows again.
 	Source *StandbySource `json:"source,omitempty"`
-	// Primary is nil until the volume has followed with 0.12.0 or later. It needs no gate: if an older server drops
-	// it, a promotion takes the standbys of one group for a guest, and asks before a large step back.
+	// Primary may be nil in the same way. Without it, a promotion takes the standbys of one group for a guest, and asks
+	// before a large step back.
 	Primary *FollowedPrimary `json:"primary,omitempty"`
-	// Importing is the moment of the last import that a standby of a group has begun. If an older server drops it, the
-	// other standbys may skip that moment.
+	// Importing is the moment of the last import that a standby of a group has begun.
 	Importing time.Time `json:"importing,omitzero"`
 }
 

@@ -6,8 +6,7 @@ import (
 	"github.com/gravenio/graven/internal/published/roster"
 )
 
-// PublishedVersion is the schema version of a HostsRecord with a publication. It stops servers older than 0.9.0,
-// which would drop the publication and its clients.
+// PublishedVersion is the schema version of a HostsRecord with a publication.
 const PublishedVersion = 2
 
 func (HostsRecord) newestSchema() int { return PublishedVersion }

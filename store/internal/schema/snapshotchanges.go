@@ -6,8 +6,7 @@ import "slices"
 // current list of its snapshots.
 type SnapshotChangesRecord struct {
 	Header
-	// BaseEpoch and BaseNumber identify the base. If a server older than 0.7.0 has replaced the
-	// base, the delta is obsolete.
+	// BaseEpoch and BaseNumber identify the base. A stored delta of another base is obsolete.
 	BaseEpoch  uint64 `json:"base_epoch"`
 	BaseNumber int64  `json:"base_number"`
 	// Written is the total size in bytes of the earlier deltas of the same base.
@@ -28,11 +27,6 @@ type SnapshotChangesRecord struct {
 // AppliesTo reports whether the delta belongs to this base. Either may be nil.
 func (c *SnapshotChangesRecord) AppliesTo(base *SnapshotsRecord) bool {
 	return c != nil && base != nil && c.V != 0 && base.V != 0 && c.BaseEpoch == base.Epoch && c.BaseNumber == base.Number
-}
-
-// IsEssential reports whether a server that sees only base could decide wrongly.
-func (c *SnapshotChangesRecord) IsEssential(base *SnapshotsRecord) bool {
-	return len(c.Removed)+len(c.Added) > 0 || !slices.Equal(c.Deleting, base.Deleting)
 }
 
 // Apply returns the present list. c and base may be nil.

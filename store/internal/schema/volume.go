@@ -14,23 +14,21 @@ type VolumeRecord struct {
 	Former    []FormerStore `json:"former_stores,omitempty"`
 	LogID     string        `json:"log_id"`
 	CreatedAt time.Time     `json:"created_at"`
-	// InitialFormat is missing for volumes that 0.2.0 created. Gateways of that release may still
-	// serve them.
+	// InitialFormat is missing in the stored records of volumes that were created with format 1.
 	InitialFormat int `json:"initial_format,omitempty"`
 	// ForImport marks an unfinished import until the volume's first writer has stored its own
 	// marker.
 	ForImport bool `json:"for_import,omitempty"`
 	// Origin is nil unless the volume is a clone.
 	Origin *VolumeOrigin `json:"cloned_from,omitempty"`
-	// Keys is nil unless the volume is encrypted. Such a volume has StagedFormat, which keeps older releases away.
+	// Keys is nil unless the volume is encrypted. Such a volume has StagedFormat.
 	Keys *VolumeKeys `json:"keys,omitempty"`
 	// NextMasterKeys has the master keys of unfinished rotations, any of which the newest checkpoint may have.
 	NextMasterKeys []string `json:"next_master_keys,omitempty"`
 	// PartlyPlain says whether an encrypted volume has blocks of a plain origin. It is nil while that is unknown.
-	// Servers of 0.10.0 drop it, and the volume's next open restores it.
 	PartlyPlain *bool `json:"partly_plain,omitempty"`
 	// Compress is the option, or nil if it was never set. Compressed says that the volume may have compressed objects,
-	// and never becomes false again. It needs Release12Version.
+	// and never becomes false again.
 	Compress   *bool `json:"compress,omitempty"`
 	Compressed bool  `json:"compressed,omitempty"`
 	// Adopted says that the volume's objects existed before this record was created.
@@ -44,13 +42,8 @@ type VolumeRecord struct {
 const (
 	// StagedFormat is the format of volumes with staged writes.
 	StagedFormat = 3
-	// StagedVersion is the schema version of the record of such a volume. It stops servers older than
-	// 0.10.0, which would let an older gateway open the volume.
+	// StagedVersion is the schema version of the record of such a volume.
 	StagedVersion = 2
-	// StagedLevel is the first level of clients that read such volumes.
-	StagedLevel int = 2
-	// CompressedLevel is the first level of clients that read compressed objects.
-	CompressedLevel int = 3
 )
 
 func (VolumeRecord) newestSchema() int { return StagedVersion }
@@ -105,7 +98,7 @@ type VolumeKeys struct {
 	Sealed    string `json:"sealed"`
 }
 
-// PrefixRotations precedes the name of a master key. Servers older than 0.11.0 ignore this table.
+// PrefixRotations precedes the name of a master key.
 const PrefixRotations = Prefix + "rotations/"
 
 // RotationRecord says to which master keys volumes were rotated from a master key.
@@ -121,9 +114,8 @@ type VolumeNameRecord struct {
 	VolumeID string `json:"volume_id"`
 }
 
-// BlockSizeRecord is the logical block size of a volume's attached disks. It has its own key,
-// because older servers drop unknown members from the volume record. Each change also rewrites the
-// volume record, so comparing the volume record guards both keys.
+// BlockSizeRecord is the logical block size of a volume's attached disks. Each change also rewrites the volume record,
+// so comparing the volume record guards both keys.
 type BlockSizeRecord struct {
 	Header
 	Bytes int `json:"bytes"`
@@ -144,8 +136,7 @@ type VolumeReport struct {
 	StoredBytes int64 `json:"stored_bytes"`
 	// FreeingBytes is the part of StoredBytes that is about to be deleted.
 	FreeingBytes int64 `json:"freeing_bytes,omitempty"`
-	// GarbageBytes is the part of StoredBytes that is deleted if a disk of the volume is tight. An older server may
-	// drop it: the garbage then stays until the next open.
+	// GarbageBytes is the part of StoredBytes that is deleted if a disk of the volume is tight.
 	GarbageBytes int64       `json:"garbage_bytes,omitempty"`
 	Compression  Compression `json:"compression,omitzero"`
 	// UnstoredBytes is the part of the log that the store does not have yet, and UnstoredSince when
@@ -159,7 +150,7 @@ type VolumeReport struct {
 	// Checkpoint names the newest checkpoint in the store. The gateway keeps the objects of this
 	// checkpoint until a newer checkpoint is registered here.
 	Checkpoint string `json:"checkpoint,omitempty"`
-	// LastSegment names the newest segment in the store; "" if the gateway is of an older release.
+	// LastSegment names the newest segment in the store; a stored report may lack it.
 	LastSegment string `json:"last_segment,omitempty"`
 	// FormatVersion is the format of the volume in its store.
 	FormatVersion int `json:"format_version,omitempty"`

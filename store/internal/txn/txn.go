@@ -23,7 +23,6 @@ type Txn struct {
 	ops      []clientv3.Op
 	shared   []sharedPut
 	journal  []schema.JournalEntry
-	cluster  int // the version that RaiseCluster writes
 	revision int64
 }
 
@@ -48,13 +47,9 @@ func (tx *Txn) Do(ops ...clientv3.Op) { tx.ops = append(tx.ops, ops...) }
 // Put writes a record, as it is now.
 func (tx *Txn) Put(key string, rec any, opts ...clientv3.OpOption) { tx.Do(Put(key, rec, opts...)) }
 
-// RaiseCluster writes the cluster's record. Of several calls, the one with the highest schema version counts, because
-// etcd refuses two writes of one key.
+// RaiseCluster writes the cluster's record. It may be called several times, although etcd refuses two writes of one
+// key.
 func (tx *Txn) RaiseCluster(rec schema.ClusterRecord) {
-	if rec.V <= tx.cluster {
-		return
-	}
-	tx.cluster = rec.V
 	tx.ops = slices.DeleteFunc(tx.ops, puts(schema.KeyCluster))
 	tx.Put(schema.KeyCluster, rec)
 }

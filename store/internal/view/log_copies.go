@@ -45,7 +45,7 @@ func (l *Log) Copies() (copies, members int) {
 //
 // The log's writer reports which replicas are complete, with each renewal and when it closes the
 // log. The report holds while the writer's lease is valid, and after the close. If there is no such
-// report, because the writer vanished or is of an older release, the daemons' reports are compared.
+// report, because the writer has vanished or sends none, the daemons' reports are compared.
 // These were made at different times, so a complete replica may be taken for an incomplete one, but
 // never the reverse.
 func (t *Tables) Lacks(l *LogRow) []Lack {

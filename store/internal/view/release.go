@@ -3,6 +3,7 @@ package view
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/gravenio/graven/internal/release"
 	"github.com/gravenio/graven/internal/words"
@@ -11,33 +12,24 @@ import (
 	"github.com/gravenio/graven/store/internal/txn"
 )
 
-// An older server drops the members that it does not know when it rewrites a record. So the transaction that first
-// writes such a member also raises the version of the cluster's record, which every server reads with each request:
-// older servers stop. Both are one transaction, so a backup of etcd contains both changes or neither.
+// A server of the previous release drops the members that it does not know when it rewrites a record. So the
+// transaction that first writes such a member also raises the version of the cluster's record, which every server reads
+// with each request: those servers stop. Both are one transaction, so a backup of etcd has both changes or neither.
 
-// Release is the gate for all features of one release.
-type Release struct {
-	Level   Level
-	version int // of the cluster's record
+// ServerLevel is what a server of this release announces, unless it has --allow-downgrade.
+const ServerLevel = 8
+
+// LevelOf returns the level that the server with a key in the election has announced, or 0.
+func (t *Tables) LevelOf(electionKey string) int {
+	return t.Servers[strings.TrimPrefix(electionKey, schema.KeyElection+"/")]
 }
 
-// Release11 returns the gate of 0.11.0.
-func Release11() Release { return Release{Level: 6, version: schema.Release11Version} }
-
-// Release12 returns the gate of 0.12.0.
-func Release12() Release { return Release{Level: 7, version: schema.Release12Version} }
-
-// IsAbove reports whether a daemon, which may be nil, has registered with an earlier release.
-func (r Release) IsAbove(d *DaemonRow) bool {
-	return d != nil && d.Rec != nil && release.IsBefore(d.Rec.Version, firstRelease(r.Level))
-}
-
-// UseRelease lets a transaction write what only a release and its successors understand. The first use needs that
-// release on all servers and agents, and rules out a downgrade. So call it only if the request uses a new feature,
-// which the error names. Gateways have gates of their own.
+// UseRelease lets a transaction write what the previous release does not understand. The first use needs this release
+// on all servers and agents, and rules out a downgrade. So call it only if the request uses a new feature, which the
+// error names. It knows nothing of gateways.
 //
-// Errors: ErrOlderServers, also for older agents; ErrUnavailable.
-func (v *View) UseRelease(ctx context.Context, db *txn.DB, tx *txn.Txn, r Release, feature string) error {
+// Errors: ErrNotUpgraded; ErrUnavailable.
+func (v *View) UseRelease(ctx context.Context, db *txn.DB, tx *txn.Txn, feature string) error {
 	at, err := db.Load(ctx)
 	if err != nil {
 		return err
@@ -47,38 +39,45 @@ func (v *View) UseRelease(ctx context.Context, db *txn.DB, tx *txn.Txn, r Releas
 		return err
 	}
 	tx.If(at.Cluster.Unchanged())
-	if rec.V >= r.version {
+	if rec.V >= schema.RaisedClusterVersion {
 		return nil
 	}
 
 	if err := v.WaitRevision(ctx, at.Revision); err != nil {
 		return err
 	}
-	if older := v.lacking(r); len(older) > 0 {
-		return refuse.As(refuse.ErrOlderServers, "%s needs %s or later on all API servers and agents, "+
-			"without --allow-downgrade: first upgrade %s", feature, firstRelease(r.Level), words.List(older))
+	if names := v.notUpgraded(); len(names) > 0 {
+		return refuse.As(refuse.ErrNotUpgraded, "%s needs %s or later on all API servers and agents, "+
+			"without --allow-downgrade: first upgrade %s", feature, release.Raising, words.List(names))
 	}
-	rec.V = r.version
+	rec.V = schema.RaisedClusterVersion
 	tx.If(txn.NothingNewer(schema.PrefixServers, at.Revision))
 	tx.RaiseCluster(rec)
 	return nil
 }
 
-// lacking names the servers and the agents that lack a release. An agent that is down counts, since it may return.
-func (v *View) lacking(r Release) (names []string) {
+// notUpgraded names the servers and the agents that lack this release. An agent that is down counts, since it may
+// return.
+func (v *View) notUpgraded() (names []string) {
 	v.RLock()
 	defer v.RUnlock()
-	for _, name := range v.Tables.ServersBelow(r.Level) {
-		names = append(names, "server "+name)
+	for key, c := range v.Tables.Candidates {
+		if v.Tables.LevelOf(key) < ServerLevel {
+			names = append(names, "server "+c.Name)
+		}
 	}
-	if len(names) == 0 && (v.Downgrade || v.Tables.LowestLevel() < r.Level) {
+	isStarting := v.Downgrade
+	for _, level := range v.Tables.Servers {
+		isStarting = isStarting || level < ServerLevel
+	}
+	if isStarting && len(names) == 0 {
 		names = append(names, "the server that is starting")
 	}
 	for id, d := range v.Tables.Daemons {
-		if r.IsAbove(d) {
+		if d.Rec != nil && release.IsBefore(d.Rec.Version, release.Raising) {
 			names = append(names, "agent "+id)
 		}
 	}
 	slices.Sort(names)
-	return names
+	return slices.Compact(names)
 }

@@ -28,7 +28,7 @@ type Tables struct {
 	Liveness    planner.Liveness // of all daemons
 	Planner     *schema.PlannerRecord
 	Candidates  map[string]Candidate // for the leader election, by key
-	Servers     map[string]Level     // their levels, by lease
+	Servers     map[string]int       // their levels, by lease
 	Ring        *schema.KeyRingRecord
 	Period      PeriodRow
 }
@@ -47,6 +47,6 @@ func NewTables() *Tables {
 		Tasks:       make(map[string]*TaskRow),
 		Planner:     NewPlannerRecord(),
 		Candidates:  make(map[string]Candidate),
-		Servers:     make(map[string]Level),
+		Servers:     make(map[string]int),
 	}
 }

@@ -22,11 +22,6 @@ func (l *LogRow) IsUndisturbedByMove() bool {
 	return l.Rec.ClosedEpoch == l.Rec.Epoch && l.Rec.CapacityBytes <= agentsLoad
 }
 
-// HasOlderWriter reports whether a client older than 0.9.0 has the log open. The log may be nil.
-func (l *LogRow) HasOlderWriter() bool {
-	return l != nil && l.Writer != nil && l.Rec.WriterLevel < schema.SpreadLevel
-}
-
 // Reasons that the planner does not use.
 const (
 	ReasonRequested planner.Reason = "requested" // by an operator, or the log's writer

@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/gravenio/graven/internal/release"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/store"
 )
@@ -57,6 +58,7 @@ func (b *apiBench) addVolumes(ctx context.Context) error {
 
 func (b *apiBench) reportDisk(ctx context.Context, i int) error {
 	rsp, err := b.api.ReportStoreWithResponse(ctx, daemonID(i), openapi.ReportStoreRequest{
+		ClientLevel: release.ClientLevel,
 		Incarnation: 1, DiskID: uuid.NewString(), Address: "127.0.0.1:1", SizeBytes: 8 << 40, FreeBytes: 8 << 40, Copies: []openapi.StoredCopy{},
 	})
 	return answered(rsp, err)

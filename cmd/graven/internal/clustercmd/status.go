@@ -100,9 +100,6 @@ func StatusRows(t *ui.Table, s *openapi.Status, now time.Time, each bool) {
 	}
 	t.Row("cluster", s.ClusterID)
 	t.Row("server", ready+", version "+release.Number(s.Version))
-	for _, name := range s.OlderServers {
-		t.Row("older server", name+": upgrade this API server soon: it is older than 0.4.0, and a server of 0.1.0 lets commands for logs destroy volumes")
-	}
 	t.Row("view", fmt.Sprintf("revision %d, at most %.1f s old", s.View.Revision, s.View.LagSeconds))
 	if h := s.Hosts; h != nil {
 		t.Row("hosts", fmt.Sprintf("%d up, %d down", h.Total-h.Down, h.Down))

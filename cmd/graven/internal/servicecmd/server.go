@@ -20,6 +20,7 @@ import (
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/notify"
+	"github.com/gravenio/graven/internal/release"
 	"github.com/gravenio/graven/internal/volumes/masterkey"
 	"github.com/gravenio/graven/server"
 	"github.com/gravenio/graven/store"
@@ -74,7 +75,8 @@ func fullFlag(f *pflag.FlagSet, full *percent) {
 }
 
 func downgradeFlag(f *pflag.FlagSet, allow *bool) {
-	f.BoolVar(allow, "allow-downgrade", false, "keep etcd readable for older API servers, even those that destroy clones, and turn off jobs and other newer features; set it only if the release notes say so")
+	f.BoolVar(allow, "allow-downgrade", false,
+		"refuse the features that would rule out a downgrade to "+release.Oldest)
 }
 
 // NewServer returns the command `graven server`.

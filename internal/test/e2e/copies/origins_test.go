@@ -9,6 +9,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/release"
 	"github.com/gravenio/graven/internal/test/e2e"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/objects"
@@ -31,7 +32,8 @@ func TestCopiesOfADeletedOrigin(t *testing.T) {
 	h.OK(h.Agent("d1").Kill())
 	api := h.Show().Client().API()
 	tended(h, "the origin has a new copy", func() bool {
-		rsp, err := apicall.Checked(api.ChangeCopiesWithResponse(h.Ctx(), id, openapi.ChangeCopiesRequest{}))
+		read := openapi.ChangeCopiesRequest{ClientLevel: release.ClientLevel}
+		rsp, err := apicall.Checked(api.ChangeCopiesWithResponse(h.Ctx(), id, read))
 		h.OK(err)
 		return slices.ContainsFunc(rsp.JSON200.Copies, func(c openapi.VolumeCopy) bool { return c.DaemonID == "d4" && c.Complete })
 	})

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/release"
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/e2e"
 	"github.com/gravenio/graven/openapi"
@@ -89,6 +90,7 @@ func TestVolumeRmWaitsForAgent(t *testing.T) {
 	}
 	log := c.Volume("v1").Log.LogID
 	r := openapi.OpenLogRequest{Writer: openapi.WriterInfo{Host: "h1"}, Volume: true, Recovering: true, LeaseTTLSeconds: 600}
+	r.ClientLevel = release.ClientLevel
 	opened, err := apicall.Checked(api.OpenLogWithResponse(t.Context(), log, nil, r))
 	if err != nil {
 		t.Fatal(err)
