@@ -7,17 +7,13 @@ import (
 	"github.com/gravenio/graven/replog/core"
 )
 
-// guardedFor is how long the answer of a replica counts that promises nothing, such as one of 0.11.0. A successor does
-// not wait for that time, so it only bounds how stale a read can be.
-const guardedFor = 50 * time.Millisecond
-
 // promises is what a peer knows of the promises in its present session; see package promise. The writer's lock guards
 // it.
 //
 // A session promises from its first Info on, so a writer that never reads delays no successor. After that, each
 // acknowledgement renews the promise, and a guest that writes never has to ask.
 type promises struct {
-	offered time.Duration // the daemon's length, or 0
+	offered time.Duration // the daemon's length
 	begun   bool
 	isOver  bool // they were returned, so a late answer counts for nothing
 	held    promise.Held
@@ -28,16 +24,13 @@ type promises struct {
 
 // answered takes the answer to an Info that was sent after a time.
 func (p *promises) answered(asked time.Time) {
-	length := guardedFor
-	if p.begun = p.offered > 0; p.begun {
-		length = promise.Counted(p.offered)
-	}
-	p.renew(asked, length)
+	p.begun = true
+	p.renew(asked)
 }
 
-func (p *promises) renew(asked time.Time, length time.Duration) {
+func (p *promises) renew(asked time.Time) {
 	if !p.isOver && asked.After(p.held.Asked) {
-		p.held = promise.Held{Asked: asked, Length: length}
+		p.held = promise.Held{Asked: asked, Length: promise.Counted(p.offered)}
 	}
 }
 
@@ -49,7 +42,7 @@ func (p *promises) sending(s span) {
 
 func (p *promises) flushed(durable uint64) {
 	if p.to != 0 && durable >= p.to {
-		p.renew(p.sent, promise.Counted(p.offered))
+		p.renew(p.sent)
 		p.to = 0
 	}
 }

@@ -53,8 +53,8 @@ func (w *Writer) checkQuorumLocked() {
 }
 
 // AwaitQuorum returns when enough replicas work to commit a record, and no other writer had opened the log at the call.
-// The replicas have promised that, or say so after the call; with agents of 0.11.0, up to 50 ms before it. AwaitQuorum
-// returns the writer's error if the writer has ended.
+// The replicas have promised that, or say so after the call. AwaitQuorum returns the writer's error if the writer has
+// ended.
 func (w *Writer) AwaitQuorum(ctx context.Context) error {
 	if w.ended.Err() == nil && w.quorum.back.Load() == nil && w.holdsLease() {
 		return nil

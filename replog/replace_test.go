@@ -350,7 +350,7 @@ func TestAwaitQuorumOfSlowReplicas(t *testing.T) {
 	w := c.open(OpenRequest{}, func(o *Options) {
 		for _, d := range c.daemons {
 			c.wrapped(d.address(), func(s rdmaio.Session) rdmaio.Session {
-				return slowInfo{s, func(context.Context) { time.Sleep(2 * guardedFor) }}
+				return slowInfo{s, func(context.Context) { time.Sleep(100 * time.Millisecond) }}
 			})(o)
 		}
 	})
@@ -496,7 +496,7 @@ func TestConfirm(t *testing.T) {
 	for _, p := range c.proxies {
 		p.Hold(true)
 	}
-	ctx, cancel := context.WithTimeout(testContext(t), guardedFor)
+	ctx, cancel := context.WithTimeout(testContext(t), 50*time.Millisecond)
 	defer cancel()
 	if err := w.Confirm(ctx); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("while no replica is heard: %v", err)

@@ -43,14 +43,13 @@
 // [Listener] has one Run. A session takes two goroutines in the client. In the daemon it takes
 // one, and a second one after its first flush that is not cheap.
 //
-// # On the wire, versions 1 to 3
+// # On the wire
 //
-// Version 2 is version 1 with two more frames, Lane and Lent. Version 3 adds promises. All are frozen;
-// testdata has a frame of each type and version. All integers are little endian. A connection
-// carries only frames, in both directions. A frame is a header and a body:
+// The protocol has version 3, which is frozen; testdata has a frame of each type. All integers are little endian. A
+// connection carries only frames, in both directions. A frame is a header and a body:
 //
 //	0   u32  magic "GrvT"
-//	4   u8   version of the protocol, 1 or 2
+//	4   u8   version of the protocol
 //	5   u8   type
 //	6   u16  flags; bit 0 of Write: a flush is requested, too; else zero
 //	8   u32  id: a request's number, repeated by its answer
@@ -87,9 +86,9 @@
 //	17 Error    server  –            u32 code (rdmaio.Code), fence, text: detail
 //	18 Busy     server  –            –
 //	19 Reseal   client  set version  set                                113
-//	20 Lane     client  –            see below; from version 2 on       32
-//	21 Lent     server  –            see below; from version 2 on       52
-//	22 Return   client  –            –; from version 3 on
+//	20 Lane     client  –            see below                          32
+//	21 Lent     server  –            see below                          52
+//	22 Return   client  –            –
 //
 // The first frame is the client's Hello; the server answers Welcome or Error. Then the client
 // sends requests without waiting for answers, and the server handles them in order. It answers
@@ -113,7 +112,7 @@
 //	         replica; fence term; u64 capacity; u8 flags (1 create, 2 read-only);
 //	         text grant, up to 16301 bytes
 //	Welcome  u32 version chosen; ID pool; bool created; text daemon, media, flush mode;
-//	         from version 3 on, u32 length of a promise in milliseconds, or 0
+//	         u32 length of a promise in milliseconds, or 0
 //	Report   fence; trim: u64 LSN, u64 epoch, u32 CRC; u64 tail; u64 durable;
 //	         position last, evidence; u64 commit; u64 records; u64 capacity;
 //	         u8 count of pairs, at most 128, each fence, u64 first LSN, bool known;
@@ -173,17 +172,13 @@
 //     version as low as this one;
 //   - the first u32 of a Welcome. The rest has the encoding of the chosen version.
 //
-// This program speaks versions 1 to 3. A session of version 1 has no Lane and no Lent, and
-// works with any earlier program. So daemons and clients may be upgraded in any order, and
-// downgraded again.
-//
 // A later version takes two releases. The first speaks one version more, and encodes what it
 // sends in the version that was chosen. When every running program speaks the new version, the
 // second release may drop older ones. The tests have peers of each kind.
 //
 // The formats of records and of the header slot in State belong to the protocol. A writer may
 // post records of a newer format only if the sessions of all its replicas have a protocol
-// version that includes it. In a session of version 1 to 3 a daemon answers Info with a slot of
+// version that includes it. In a session of version 3 a daemon answers Info with a slot of
 // version 1, whatever its medium holds. Read returns the ring as it is; format.Scan tells a
 // reader that it does not know the records.
 package tcp

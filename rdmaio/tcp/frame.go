@@ -65,33 +65,32 @@ const (
 
 // kinds says which side sends which frame, and how long its body may be; read-only.
 var kinds = [...]struct {
-	name  string
-	since uint8 // version of the protocol
-	from  side
-	max   uint32
+	name string
+	from side
+	max  uint32
 }{
-	kindHello:   {"Hello", 1, client, maxHello},
-	kindWelcome: {"Welcome", 1, server, maxSmall},
-	kindFence:   {"Fence", 1, client, 0},
-	kindReport:  {"Report", 1, server, maxSmall},
-	kindWrite:   {"Write", 1, client, maxWrite},
-	kindFlush:   {"Flush", 1, client, 0},
-	kindFlushed: {"Flushed", 1, server, 0},
-	kindRead:    {"Read", 1, client, readBody},
-	kindBytes:   {"Bytes", 1, server, maxBytes},
-	kindAlign:   {"Align", 1, client, 0},
-	kindReset:   {"Reset", 1, client, trimBody},
-	kindSeal:    {"Seal", 1, client, maxSmall},
-	kindTrim:    {"Trim", 1, client, trimBody},
-	kindDone:    {"Done", 1, server, 0},
-	kindInfo:    {"Info", 1, client, 0},
-	kindState:   {"State", 1, server, maxSmall},
-	kindError:   {"Error", 1, server, maxSmall},
-	kindBusy:    {"Busy", 1, server, 0},
-	kindReseal:  {"Reseal", 1, client, resealBody},
-	kindLane:    {"Lane", 2, client, laneBody},
-	kindLent:    {"Lent", 2, server, lentBody},
-	kindReturn:  {"Return", promising, client, 0},
+	kindHello:   {"Hello", client, maxHello},
+	kindWelcome: {"Welcome", server, maxSmall},
+	kindFence:   {"Fence", client, 0},
+	kindReport:  {"Report", server, maxSmall},
+	kindWrite:   {"Write", client, maxWrite},
+	kindFlush:   {"Flush", client, 0},
+	kindFlushed: {"Flushed", server, 0},
+	kindRead:    {"Read", client, readBody},
+	kindBytes:   {"Bytes", server, maxBytes},
+	kindAlign:   {"Align", client, 0},
+	kindReset:   {"Reset", client, trimBody},
+	kindSeal:    {"Seal", client, maxSmall},
+	kindTrim:    {"Trim", client, trimBody},
+	kindDone:    {"Done", server, 0},
+	kindInfo:    {"Info", client, 0},
+	kindState:   {"State", server, maxSmall},
+	kindError:   {"Error", server, maxSmall},
+	kindBusy:    {"Busy", server, 0},
+	kindReseal:  {"Reseal", client, resealBody},
+	kindLane:    {"Lane", client, laneBody},
+	kindLent:    {"Lent", server, lentBody},
+	kindReturn:  {"Return", client, 0},
 }
 
 // String returns the frame's name as in the package documentation.
@@ -154,7 +153,7 @@ func parseHeader(b []byte, from side, agreed uint8) (header, error) {
 }
 
 func (h *header) check(from side) error {
-	if int(h.kind) >= len(kinds) || kinds[h.kind].from != from || kinds[h.kind].since > h.version {
+	if int(h.kind) >= len(kinds) || kinds[h.kind].from != from {
 		return refuse(rdmaio.ErrFrame, "unexpected frame: %v", h.kind)
 	}
 	if limit := kinds[h.kind].max; h.length > limit {

@@ -143,9 +143,6 @@ func FuzzReader(f *testing.F) {
 			if agreed != 0 && h.version != agreed {
 				t.Errorf("%v of version %d was let in, agreed is %d", h.kind, h.version, agreed)
 			}
-			if h.kind >= kindLane && h.version < 2 {
-				t.Errorf("%v was let in by version %d, which has none", h.kind, h.version)
-			}
 			taken += headerSize + len(body)
 			if len(body) > int(kinds[h.kind].max) || h.checkBody(body) != nil {
 				t.Errorf("%v of %d bytes was let in", h.kind, len(body))

@@ -66,8 +66,11 @@ func goldenInfo() rdmaio.Info {
 	}
 }
 
+// goldenLowest is the lowest version that the frozen Hello offers. A client may offer more versions than this program.
+const goldenLowest = 1
+
 func goldenHello(highest uint8) hello {
-	return hello{lowest: oldest, highest: uint32(highest), Hello: rdmaio.Hello{
+	return hello{lowest: goldenLowest, highest: uint32(highest), Hello: rdmaio.Hello{
 		Cluster: goldenID(0x10), Log: goldenID(0x20), Replica: goldenID(0x30),
 		Term:     format.Term{Epoch: 0x4847464544434241, Nonce: 0x5857565554535251},
 		Capacity: 0x6867666564636261, Create: true, ReadOnly: true, Grant: "a signed grant",
@@ -98,9 +101,7 @@ func goldenFrames(t *testing.T, version uint8) map[kind]frozen {
 	bare := func(h header, _ []byte) (any, error) { return h.arg, nil }
 	h, report, seal, info := goldenHello(version), goldenReport(), goldenSeal(), goldenInfo()
 	welcome := rdmaio.Welcome{Daemon: "daemon-1", Pool: goldenID(0x10), Media: "volatile", FlushMode: "ack", Version: uint32(version), Created: true}
-	if version >= promising {
-		welcome.Promise = 0x030201 * time.Millisecond
-	}
+	welcome.Promise = 0x030201 * time.Millisecond
 	refusal := &rdmaio.Error{Kind: rdmaio.ErrFenced, Detail: "by a newer writer", Fenced: format.Term{Epoch: 0x0807060504030201, Nonce: 0x1817161514131211}}
 	trim := format.TrimPoint{LSN: 0x0807060504030201, Epoch: 0x1817161514131211, CRC: 0x24232221}
 	offer := rdmaio.LaneOffer{End: goldenEnd(), Receives: 0x00041312}
@@ -147,9 +148,6 @@ func TestGoldenFrames(t *testing.T) {
 	for version := uint8(oldest); version <= newest; version++ {
 		frames := goldenFrames(t, version)
 		for k := kindHello; int(k) < len(kinds); k++ {
-			if kinds[k].since > version {
-				continue
-			}
 			f, ok := frames[k]
 			if !ok {
 				t.Errorf("%v has no golden file", k)
@@ -157,7 +155,7 @@ func TestGoldenFrames(t *testing.T) {
 			}
 			f.head.version, f.head.kind, f.head.id = version, k, 0x14131211
 			if k == kindHello {
-				f.head.version = oldest
+				f.head.version = goldenLowest
 			}
 			if k == kindHello || k == kindWelcome {
 				f.head.id = 0

@@ -9,13 +9,9 @@ import (
 
 // What package verbs needs to send posts by a lane beside the connection.
 
-// OpenLane requests a lane from the daemon, after all earlier requests. It returns ErrVersion
-// if the daemon is too old for lanes, and ErrLane if it has refused or answered invalid values.
-// The session continues without a lane then. A call of Post ends the lane.
+// OpenLane requests a lane from the daemon, after all earlier requests. It returns ErrLane if the daemon has refused or
+// answered invalid values. The session continues without a lane then. A call of Post ends the lane.
 func (c *Conn) OpenLane(ctx context.Context, o rdmaio.LaneOffer) (rdmaio.LaneReply, error) {
-	if since := kinds[kindLane].since; c.out.agreed < since {
-		return rdmaio.LaneReply{}, refuse(rdmaio.ErrVersion, "the daemon speaks protocol version %d, RDMA needs version %d: upgrade the daemon", c.out.agreed, since)
-	}
 	body, err := c.call(ctx, kindLane, kindLent, 0, encodeLane(&o))
 	if err != nil {
 		return rdmaio.LaneReply{}, err

@@ -225,42 +225,6 @@ func TestAReplyThatMakesNoSense(t *testing.T) {
 	}
 }
 
-// A peer of version 1 gets neither frame. If it sends one, it is refused as unknown.
-func TestVersion1HasNoLanes(t *testing.T) {
-	t.Parallel()
-	for name, tt := range map[string]struct{ near, far span }{
-		"an older daemon": {ours(), released()},
-		"an older client": {released(), ours()},
-	} {
-		host := newLending(t)
-		far := speaking(tt.far.lowest, tt.far.highest)
-		far.Lanes = host
-		p := dial(t, serve(t, host, far), someHello(), speaking(tt.near.lowest, tt.near.highest))
-		if _, err := p.Fence(t.Context()); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := p.OpenLane(t.Context(), someOffer()); !errors.Is(err, rdmaio.ErrVersion) {
-			t.Errorf("%s: OpenLane: %v, want %v", name, err, rdmaio.ErrVersion)
-		}
-		if saw := host.saw(); len(saw) != 0 {
-			t.Errorf("%s: the far end saw %q", name, saw)
-		}
-		if _, err := p.Info(t.Context()); err != nil {
-			t.Errorf("%s: the session is over: %v", name, err)
-		}
-	}
-	p := rawDial(t, serve(t, newLending(t), quiet()))
-	p.send(helloFrame(t, 1, 1))
-	if h, _, err := p.in.next(); err != nil || h.kind != kindWelcome || h.version != 1 {
-		t.Fatalf("no Welcome but %+v, %v", h, err)
-	}
-	offer := someOffer()
-	p.send(appendFrame(nil, header{version: 1, kind: kindLane, id: 1}, encodeLane(&offer)))
-	if err := p.refused(); !errors.Is(err, rdmaio.ErrFrame) {
-		t.Errorf("Lane in a session of version 1: %v", err)
-	}
-}
-
 // A failure of the lane ends the session, and the client gets the first error.
 func TestALaneThatFails(t *testing.T) {
 	t.Parallel()

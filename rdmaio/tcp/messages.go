@@ -84,10 +84,7 @@ func encodeWelcome(w *rdmaio.Welcome) []byte {
 	b = appendText(b, w.Daemon)
 	b = appendText(b, w.Media)
 	b = appendText(b, w.FlushMode)
-	if w.Version >= promising {
-		b = le.AppendUint32(b, uint32(w.Promise.Milliseconds()))
-	}
-	return b
+	return le.AppendUint32(b, uint32(w.Promise.Milliseconds()))
 }
 
 // decodeWelcome reads the version first, since the encoding of the rest depends on it.
@@ -102,9 +99,7 @@ func decodeWelcome(b []byte, offered span) (rdmaio.Welcome, error) {
 	}
 	w.Pool, w.Created = d.id("pool"), d.bool("created")
 	w.Daemon, w.Media, w.FlushMode = d.text("daemon", maxText), d.text("media", maxText), d.text("flush mode", maxText)
-	if w.Version >= promising {
-		w.Promise = time.Duration(d.u32("promise")) * time.Millisecond
-	}
+	w.Promise = time.Duration(d.u32("promise")) * time.Millisecond
 	return w, d.end()
 }
 

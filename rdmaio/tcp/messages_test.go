@@ -140,8 +140,8 @@ func TestMessagesSayWhatIsWrongWithThem(t *testing.T) {
 		"rdmaio: malformed frame: Hello: grant is cut off":  func() error { _, _, err := decodeHello(good[:len(good)-1], ours()); return err },
 		"rdmaio: malformed frame: Hello: 1 bytes too many":  func() error { _, _, err := decodeHello(append(good[:len(good):len(good)], 0), ours()); return err },
 		"rdmaio: malformed frame: Hello: flags are unknown": func() error { _, _, err := decodeHello(flags, ours()); return err },
-		"rdmaio: no common protocol version: protocol versions 4 to 9 are offered, " +
-			"this program speaks versions 1 to 3; upgrade the older of the two": func() error {
+		"rdmaio: no common protocol version: the client offers protocol versions 4 to 9, " +
+			"and the agent speaks version 3: upgrade the agent": func() error {
 			_, _, err := decodeHello(future, ours())
 			return err
 		},

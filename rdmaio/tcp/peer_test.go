@@ -130,7 +130,7 @@ func TestPeersThatSayNonsense(t *testing.T) {
 		"a Write that claims 4 GiB": {true, bare(header{version: newest, kind: kindWrite, id: 1, length: 1<<32 - 1}), rdmaio.ErrTooLarge},
 		"a Seal above its bound":    {true, bare(header{version: newest, kind: kindSeal, id: 1, length: maxSmall + 1}), rdmaio.ErrTooLarge},
 		"only unknown versions":     {false, helloFrame(t, newest+1, 9), rdmaio.ErrVersion},
-		"frame of another version":  {true, change(fence, 4, oldest), rdmaio.ErrVersion},
+		"frame of another version":  {true, change(fence, 4, newest+1), rdmaio.ErrVersion},
 		"unknown type":              {true, change(fence, 5, 99), rdmaio.ErrFrame},
 		"a server's frame":          {true, change(fence, 5, byte(kindDone)), rdmaio.ErrFrame},
 		"a second Hello":            {true, change(helloFrame(t, oldest, newest), 4, newest), rdmaio.ErrFrame},

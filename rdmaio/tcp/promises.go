@@ -6,9 +6,6 @@ import (
 	"github.com/gravenio/graven/rdmaio"
 )
 
-// promising is the first version with promises.
-const promising = 3
-
 // returnTimeout bounds how long a client that ends waits to send its Return. Without that frame, the next fence only
 // takes longer.
 const returnTimeout = 50 * time.Millisecond
@@ -56,7 +53,7 @@ func (o *outbox) noteEmpty() {
 // offerPromises returns the Promiser of a new session, or nil. It leaves the Welcome a promise only with one.
 func offerPromises(target rdmaio.Target, h *rdmaio.Hello, w *rdmaio.Welcome) rdmaio.Promiser {
 	p, ok := target.(rdmaio.Promiser)
-	if !ok || h.ReadOnly || w.Version < promising || w.Promise <= 0 {
+	if !ok || h.ReadOnly || w.Promise <= 0 {
 		w.Promise = 0
 		return nil
 	}

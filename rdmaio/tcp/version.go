@@ -8,7 +8,7 @@ import (
 
 // The protocol versions that this program speaks.
 const (
-	oldest = 1
+	oldest = 3
 	newest = 3
 )
 
@@ -35,7 +35,12 @@ func (s span) String() string {
 func (s span) choose(lowest, highest uint32) (uint8, error) {
 	v := min(uint32(s.highest), highest)
 	if v < uint32(s.lowest) || v < lowest {
-		return 0, refuse(rdmaio.ErrVersion, "protocol versions %d to %d are offered, this program speaks %v; upgrade the older of the two", lowest, highest, s)
+		older := "agent"
+		if highest < uint32(s.lowest) {
+			older = "client"
+		}
+		return 0, refuse(rdmaio.ErrVersion, "the client offers protocol versions %d to %d, and the agent speaks %v: "+
+			"upgrade the %s", lowest, highest, s, older)
 	}
 	return uint8(v), nil
 }

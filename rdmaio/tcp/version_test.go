@@ -19,9 +19,6 @@ import (
 // ours is the range of versions that this program speaks.
 func ours() span { return span{}.withDefault() }
 
-// released is the range of the programs without lanes.
-func released() span { return span{1, 1} }
-
 // speaking returns options of a program that speaks other versions than this one. Later
 // versions have the encoding of the newest one.
 func speaking(lowest, highest uint8) Options {
@@ -39,11 +36,8 @@ func TestVersionsAreNegotiated(t *testing.T) {
 		near, far span
 		want      uint8
 	}{
-		"both are released":          {released(), released(), 1},
-		"the client is newer":        {ours(), released(), 1},
-		"the daemon is newer":        {released(), ours(), 1},
-		"a client without version 1": {span{n, n}, ours(), n},
-		"a daemon without version 1": {ours(), span{n, n}, n},
+		"the client speaks older ones": {span{1, n}, ours(), n},
+		"the daemon speaks older ones": {ours(), span{1, n}, n},
 
 		"both old":               {ours(), ours(), n},
 		"the client is upgraded": {span{n, n + 1}, ours(), n},
@@ -101,12 +95,12 @@ func TestNoVersionInCommon(t *testing.T) {
 		"the client is too new": {
 			span{n + 1, n + 1},
 			ours(),
-			"protocol versions 4 to 4 are offered, this program speaks versions 1 to 3; upgrade the older of the two",
+			"the client offers protocol versions 4 to 4, and the agent speaks version 3: upgrade the agent",
 		},
 		"the client is too old": {
+			span{1, oldest - 1},
 			ours(),
-			span{n + 1, n + 2},
-			"protocol versions 1 to 3 are offered, this program speaks versions 4 to 5; upgrade the older of the two",
+			"the client offers protocol versions 1 to 2, and the agent speaks version 3: upgrade the client",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -176,15 +170,15 @@ func TestADaemonThatSaysAnotherVersion(t *testing.T) {
 		b := appendFrame(nil, header{version: newest, kind: kindWelcome}, encodeWelcome(&rdmaio.Welcome{Version: chosen}))
 		return append(b, later...)
 	}
-	busy := appendFrame(nil, header{version: oldest, kind: kindBusy}, nil)
+	busy := appendFrame(nil, header{version: newest + 1, kind: kindBusy}, nil)
 	for name, test := range map[string]struct {
 		says []byte
 		want string
 	}{
 		"not offered": {welcome(9), "rdmaio: no common protocol version: " +
-			"the daemon chose protocol version 9, this program offered versions 1 to 3"},
+			"the daemon chose protocol version 9, this program offered version 3"},
 		"not as agreed": {welcome(newest, busy...), "rdmaio: no common protocol version: " +
-			"version of a frame is 1, must be 3 as agreed"},
+			"version of a frame is 4, must be 3 as agreed"},
 	} {
 		ln, err := net.Listen("tcp", "127.0.0.1:0")
 		if err != nil {

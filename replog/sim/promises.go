@@ -10,8 +10,7 @@ import (
 )
 
 // In a world with leases, daemons promise, and writers may read at any moment at which a quorum's promises count, also
-// right after a pause. No later writer may have opened the log by then (I7). Some daemons are of 0.11.0, and promise
-// nothing.
+// right after a pause. No later writer may have opened the log by then (I7).
 
 // promiseLength is short, so that most writers live to open the log.
 const promiseLength = 60 * time.Millisecond
@@ -29,8 +28,6 @@ func (x *writer) clock() time.Time {
 	return x.w.clock().Add(-time.Duration(x.term.Epoch%2) * x.w.now * 18 / 100)
 }
 
-func (n *node) promises() bool { return n.w.cfg.leases && (n.index > 0 || n.w.cfg.Seed%4 > 0) }
-
 // given returns a replica's promises. They are lost with the daemon's process.
 func (n *node) given(r *pmemlog.Replica) *promise.Given {
 	if n.promised[r.ID()] == nil {
@@ -41,14 +38,14 @@ func (n *node) given(r *pmemlog.Replica) *promise.Given {
 
 // give is the daemon's side of a request whose answer is a promise.
 func (l *link) give() {
-	if l.n.promises() {
+	if l.w.cfg.leases {
 		l.n.given(l.session.Replica()).Give(l, l.x.term, l.w.clock())
 	}
 }
 
 // hold is the writer's side of that answer.
 func (l *link) hold(asked time.Time) {
-	if !l.n.promises() || l.promises.returned {
+	if !l.w.cfg.leases || l.promises.returned {
 		return
 	}
 	l.promises.held = promise.Held{Asked: asked, Length: promise.Counted(promiseLength)} // rule: from the request on
@@ -57,7 +54,7 @@ func (l *link) hold(asked time.Time) {
 
 // holdBack delays the answer to a fence, and reports whether it does.
 func (l *link) holdBack(report *format.Report, answer func()) bool {
-	if !l.n.promises() || report.Capacity == 0 {
+	if !l.w.cfg.leases || report.Capacity == 0 {
 		return false
 	}
 	left := l.n.given(l.session.Replica()).HoldsBack(l.x.term, report).Sub(l.w.clock())
@@ -71,7 +68,7 @@ func (l *link) holdBack(report *format.Report, answer func()) bool {
 
 // returnPromises is the end of a session at a writer that lives. The message may be lost.
 func (l *link) returnPromises() {
-	if !l.n.promises() || l.session == nil {
+	if !l.w.cfg.leases || l.session == nil {
 		return
 	}
 	l.promises = promises{returned: true} // rule: a writer forgets what it returns
