@@ -82,8 +82,6 @@ type OpenRequest struct {
 	Socket string
 	// Rewrites says that the caller is no gateway, and changes what that volume's disk holds. Guests from before get errors from then on.
 	Rewrites bool
-	// Upgrades says that the caller gives that volume format 3, if the cluster allows that.
-	Upgrades bool
 
 	// Recovering opens the log only to recover it. Another writer may take it over at any time,
 	// without Takeover.

@@ -19,10 +19,12 @@ func TestCheck(t *testing.T) {
 	skipShort(t)
 	for _, version := range []uint32{format.Version1, format.Version2} {
 		d, store := newTrueDisk(t, 64<<20, 2)
-		first := d.edit
-		d.edit = func(o *Options) {
-			first(o)
-			o.Version = version
+		if version == format.Version1 { // the writes below leave this block alone
+			v := d.open()
+			d.write(v, 1, 60<<20, 4*block)
+			d.must(v.pack(t.Context()))
+			kill(v)
+			segmentsToVersion1(t, store)
 		}
 		v := d.open()
 		check := func(want int) []Damage {
@@ -45,9 +47,7 @@ func TestCheck(t *testing.T) {
 			check(0)
 		}
 		<-writing
-		if version == format.Version2 {
-			take(t, v, "a")
-		}
+		take(t, v, "a")
 		checkpoint(t, v)
 		kill(v)
 		check(0)
@@ -59,7 +59,7 @@ func TestCheck(t *testing.T) {
 			n, _ := format.ParseName(name)
 			if v.state.layout.Named()(n) {
 				spoiled, at := append([]byte(nil), b...), 17
-				if version == format.Version2 && n.Kind != format.KindCheckpoint && n.Kind != format.KindCopy {
+				if n.Kind != format.KindCheckpoint && n.Kind != format.KindCopy {
 					at += 8192 // behind the front, whose end is not used
 				}
 				spoiled[at] ^= 1

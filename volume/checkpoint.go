@@ -43,7 +43,7 @@ import (
 //	startEarly          a migration needs a quick open
 //	startToShrinkIndex  a quiet volume has a large index
 //	startToFlatten      a flatten has copied objects
-//	runUntil            a resize, a rollback, Rewrap or Shorten
+//	runUntil            a resize, a rollback or Rewrap
 //	Volume.Tidy         a command collects garbage now
 //	compressor          cold objects are to be compressed or expanded; Volume.Compact does that now
 //

@@ -260,7 +260,7 @@ func TestDeletionBesideANewSnapshotFreesSpace(t *testing.T) {
 		}
 		d.must(v.pack(t.Context()))
 		v.state.mu.Lock()
-		running := v.state.layout.ShortMerge() // the next checkpoint gets both changes
+		running := v.state.layout.FlattenMerge() // the next checkpoint gets both changes
 		v.state.mu.Unlock()
 		take(t, v, "later")
 		deleted := make(chan error)

@@ -84,43 +84,40 @@ func TestSpaceComesBack(t *testing.T) {
 // Random writes leave objects that hold a part each. These are merged, and the blocks are read from there, also by the next gateway.
 func TestMergedObjects(t *testing.T) {
 	skipShort(t)
-	for _, version := range []uint32{format.Version1, format.Version2} {
-		synctest.Test(t, func(t *testing.T) {
-			const blocks = 8 << 10
-			d, store := newSpace(t, blocks*block, func(o *Options) { o.Version = version })
-			seed := testseed.New(t)
-			rng, disk := rand.New(rand.NewPCG(seed, 0)), make([]byte, blocks)
-			v := d.open()
-			for round := range 12 {
-				for range blocks / 4 {
-					at := rng.Uint64N(blocks)
-					disk[at] = byte(rng.IntN(250) + 1)
-					d.write(v, disk[at], at*block, block)
-				}
-				time.Sleep(time.Duration(rng.IntN(60)) * time.Second)
-				if round == 6 {
-					kill(v)
-					v = d.open()
-				}
+	synctest.Test(t, func(t *testing.T) {
+		const blocks = 8 << 10
+		d, store := newSpace(t, blocks*block, func(*Options) {})
+		seed := testseed.New(t)
+		rng, disk := rand.New(rand.NewPCG(seed, 0)), make([]byte, blocks)
+		v := d.open()
+		for round := range 12 {
+			for range blocks / 4 {
+				at := rng.Uint64N(blocks)
+				disk[at] = byte(rng.IntN(250) + 1)
+				d.write(v, disk[at], at*block, block)
 			}
-			time.Sleep(10 * time.Minute)
-			merged := store.count(format.KindMerged)
-			if (merged > 0) != (version == format.Version2) {
-				t.Errorf("version %d: %d merged objects", version, merged)
-			}
-			if most := len(strings.ReplaceAll(string(disk), "\x00", "")) * block * 16 / 10; version == format.Version2 && store.size() > most {
-				t.Errorf("%d bytes are stored, want up to %d", store.size(), most)
-			}
-			for range 2 {
-				for at, value := range disk {
-					d.want(v, uint64(at)*block, fill(value, block))
-				}
+			time.Sleep(time.Duration(rng.IntN(60)) * time.Second)
+			if round == 6 {
 				kill(v)
 				v = d.open()
 			}
+		}
+		time.Sleep(10 * time.Minute)
+		if store.count(format.KindMerged) == 0 {
+			t.Error("no object is merged")
+		}
+		if most := len(strings.ReplaceAll(string(disk), "\x00", "")) * block * 16 / 10; store.size() > most {
+			t.Errorf("%d bytes are stored, want up to %d", store.size(), most)
+		}
+		for range 2 {
+			for at, value := range disk {
+				d.want(v, uint64(at)*block, fill(value, block))
+			}
 			kill(v)
-		})
-	}
+			v = d.open()
+		}
+		kill(v)
+	})
 }
 
 // What an older checkpoint needs stays until a newer one is on record. The next gateway deletes what the last one has left.

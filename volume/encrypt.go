@@ -18,11 +18,11 @@ import (
 // An encrypted clone of a plain volume has plain blocks: those below the first segment of its oldest data key. A
 // flatten encrypts them with that key, from the last plain object to the first, and each checkpoint that names new
 // objects lowers the key's first segment accordingly. So a reference still selects its key, no map or snapshot changes,
-// and release 0.10.0 reads the volume at any step.
+// and the volume can be read at any step.
 //
-// Shared objects are encrypted while they are copied. A flatten of 0.10.0 has left plain objects that are the volume's
-// own. These follow the shared objects in the table, and so go first. The collector may move them and a hold may pin
-// them, so a step of the checkpoint replaces them, by merged objects.
+// Shared objects are encrypted while they are copied. A store may also hold plain objects that are the volume's own,
+// which a flatten of 0.10.0 has copied. These follow the shared objects in the table, and so go first. The collector
+// may move them and a hold may pin them, so a step of the checkpoint replaces them, by merged objects.
 
 // encryptTurnBytes limits how long the encryption of own objects delays a checkpoint.
 const encryptTurnBytes = 128 << 20
@@ -59,9 +59,9 @@ func (k *keyring) encryptObject(
 	if err != nil {
 		return nil, err
 	}
-	next := format.Trailer{Name: name, Version: format.Version2}
+	next := format.Trailer{Name: name}
 	if name.Kind == format.KindSegment {
-		next.Version, next.Unordered, next.Encrypted = o.Version, o.Unordered, true
+		next.Unordered, next.Encrypted = o.Unordered, true
 	}
 
 	built, content := format.NewBuilder(next, buf), make([]byte, block)

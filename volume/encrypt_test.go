@@ -241,6 +241,9 @@ func TestEncryptedObjectKeepsItsBlocks(t *testing.T) {
 			_, _ = b.AddDamaged(11)
 			_, _ = b.Add(last, fill)
 			plain, _ := b.Finish()
+			if from.Version == format.Version1 {
+				plain = asVersion1(t, plain, name)
+			}
 
 			to := format.Name{Volume: format.ID{2}, Kind: kind, Number: name.Number}
 			o := layout.Object{Name: name, Version: from.Version, Blocks: 3}

@@ -23,8 +23,8 @@ import (
 //
 // A clone reads its origins' objects, so the origins must keep them. Flatten copies each shared
 // object to a name of the clone's own, with the same kind and number, and changes the author in the
-// table. References stay, so no map and no snapshot changes, and the format needs nothing new: an
-// older release serves a partly flattened volume like any clone. An encrypted clone also encrypts
+// table. References stay, so no map and no snapshot changes, and the format needs nothing new: a
+// partly flattened volume is served like any clone. An encrypted clone also encrypts
 // the blocks of a plain origin; see encrypt.go.
 //
 // # Invariants

@@ -13,8 +13,6 @@ import (
 	"github.com/gravenio/graven/volume/internal/needs"
 )
 
-func mapOnly(o *Options) { o.MapOnlySnapshots = true }
-
 // change writes 16 KiB of one byte, and takes a snapshot with its checkpoint.
 func (d *disk) change(v *Volume, i int) format.ID {
 	d.t.Helper()
@@ -43,7 +41,7 @@ func lose(t *testing.T, store *memory, v *Volume, n format.Number) {
 func TestMapOnlySnapshotsGrowWithTheirCount(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		d, store := newSpace(t, 1<<30, mapOnly)
+		d, store := newSpace(t, 1<<30, func(*Options) {})
 		v := d.open()
 		defer kill(v)
 		stored := func() (sum int64) {
@@ -86,7 +84,7 @@ func TestMapOnlyOutlastsItsGateway(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		on := false
-		d, _ := newSpace(t, 64<<20, func(o *Options) { o.MapOnlySnapshots = on })
+		d, _ := newSpace(t, 64<<20, func(o *Options) { o.FullSnapshots = !on })
 		var ids []format.ID
 		for i, want := range []bool{false, true, true, false} {
 			on = i == 1
@@ -115,7 +113,7 @@ func TestMapIsNoCheckpoint(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		ctx := t.Context()
-		d, store := newSpace(t, 64<<20, mapOnly)
+		d, store := newSpace(t, 64<<20, func(*Options) {})
 		v := d.open()
 		for i := range 3 {
 			d.change(v, i)
@@ -155,7 +153,7 @@ func TestMapIsNoCheckpoint(t *testing.T) {
 func TestRecoverFromMapOnlySnapshot(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		d, store := newSpace(t, 64<<20, mapOnly)
+		d, store := newSpace(t, 64<<20, func(*Options) {})
 		v := d.open()
 		for i := range 3 {
 			d.change(v, i)

@@ -201,7 +201,7 @@ func (m *merger) write(ctx context.Context, number uint64, page *format.Page) er
 		if m.built = func() {}; m.many {
 			buf, m.built = m.upload.buffers.get(format.MaxBlocks)
 		}
-		m.builder = format.NewBuilder(format.Trailer{Name: m.name, Version: m.Top.Version}, buf)
+		m.builder = format.NewBuilder(format.Trailer{Name: m.name}, buf)
 	}
 	ref, err := m.builder.Add(number, func(b []byte) error {
 		page.Encode(b)

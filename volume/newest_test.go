@@ -110,7 +110,7 @@ func (s *checkpointShelf) name(kind format.Kind, n uint64) format.Name {
 func (s *checkpointShelf) encode(n uint64, state string) []byte {
 	name, size := s.name(format.KindCheckpoint, n), n<<20
 	top := &format.Checkpoint{
-		Version: format.Version2, Size: size, Pages: make([]format.Ref, format.PagesOf(size)), LastSegment: n,
+		Size: size, Pages: make([]format.Ref, format.PagesOf(size)), LastSegment: n,
 		Authors: []format.Author{{Volume: s.id, Term: name.Term}},
 		Objects: []format.Object{{First: format.SegmentRef(n, 0), Number: n, Blocks: 1, Version: format.Version2}},
 		Snapshots: []format.Snapshot{
@@ -123,7 +123,7 @@ func (s *checkpointShelf) encode(n uint64, state string) []byte {
 	case "map":
 		top = top.Map()
 	case "newer":
-		top.Version = 99
+		return withVersion(top.Encode(format.Trailer{Name: name}), 99)
 	}
 	return top.Encode(format.Trailer{Name: name})
 }

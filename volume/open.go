@@ -82,10 +82,6 @@ func (v *Volume) whileLogIsOpen(parent context.Context) context.Context {
 // newVolume connects the parts of a volume. It starts no goroutine.
 func newVolume(o Options) (*Volume, error) {
 	o.setDefaults()
-	staged := o.Version == format.Version3
-	if staged || o.Encryption.isOn() {
-		o.Version, o.Upgrade = format.Version2, true
-	}
 	limits, err := limitsOf(&o)
 	if err != nil {
 		return nil, err
@@ -112,7 +108,7 @@ func newVolume(o Options) (*Volume, error) {
 	v.store, v.reader.allowance = &v.reader.store, &v.allowance
 	v.upload = uploader{life: life, id: o.ID, term: o.Term, store: v.store, onFull: v.storeIsFull, onStored: v.reclaim.noteBytes}
 
-	v.stages.init(life, &o, limits, staged, &v.upload)
+	v.stages.init(life, &o, limits, &v.upload)
 	st.stages, v.stages.allowance = &v.stages, &v.allowance
 
 	v.deleter = newDeleter(life, v.store, o.Reports, v.upload.deleted)
@@ -164,26 +160,29 @@ func (v *Volume) open(ctx context.Context) error {
 	if err := v.withdrawHandover(ctx, newest, changes); err != nil {
 		return err
 	}
-	before := *newest
 	v.setLayout(newest, top, segments, changes)
-	// Commit an upgrade before anything is written in the new format.
-	if head := v.state.layout.Head(); head.Version != before.Version || head.Staged != before.Staged {
-		return v.heads.append(ctx, &head)
+	return v.upgrade(ctx, newest.Version)
+}
+
+// upgrade gives a volume of an earlier format the format 3, by one head that names the same objects as the last head.
+// The store does not change, so a crash leaves a whole volume of either format. The head is committed before any other
+// record, because a head of format 1 must not precede the record of a snapshot.
+func (v *Volume) upgrade(ctx context.Context, from uint32) error {
+	if from == format.Version3 {
+		return nil
+	}
+	head := v.state.layout.Head()
+	if err := v.heads.append(ctx, &head); err != nil {
+		return fmt.Errorf("volume: upgrade it from format %d: %w", from, err)
 	}
 	return nil
 }
 
 func (v *Volume) setLayout(head *format.Head, top *format.Checkpoint, segments []layout.Directory, changes []layout.Change) {
-	upgrade := uint32(0)
-	if v.opts.Upgrade {
-		upgrade = format.Version2
-	}
-	head.Staged = head.Staged || v.stages.allowed
-	v.state.version = max(head.Version, upgrade)
 	v.state.size.Store(head.Size)
 	v.state.layout = layout.New(layout.Options{
-		Volume: v.opts.ID, Term: v.opts.Term, Ring: v.limits.log, Version: upgrade, Shorten: v.opts.Shorten && v.state.version == format.Version2,
-		SegmentBlocks: v.opts.SegmentBlocks, CheckpointSegments: v.opts.CheckpointSegments, MapOnly: v.opts.MapOnlySnapshots,
+		Volume: v.opts.ID, Term: v.opts.Term, Ring: v.limits.log, FullSnapshots: v.opts.FullSnapshots,
+		SegmentBlocks: v.opts.SegmentBlocks, CheckpointSegments: v.opts.CheckpointSegments,
 	}, head, top, segments, changes)
 	v.state.layout.SetCompress(v.opts.Compress)
 }
@@ -296,27 +295,26 @@ func (v *Volume) first(ctx context.Context) (*format.Head, *format.Checkpoint, e
 	if err := checkSize(v.opts.Size); err != nil {
 		return nil, nil, err
 	}
-	if v.opts.Upgrade {
-		v.opts.Version = format.Version2
-	}
-	head, top := &format.Head{Version: v.opts.Version, Size: v.opts.Size, Stores: []format.ID{v.opts.StoreID}}, layout.EmptyTop(v.opts.Size)
+	head, top := &format.Head{Size: v.opts.Size, Stores: []format.ID{v.opts.StoreID}}, layout.EmptyTop(v.opts.Size)
 	if !v.beginsWithCheckpoint() {
 		return head, top, nil
 	}
 	name := v.upload.name(format.KindCheckpoint, 1)
-	head.Checkpoint, top.Version, top.Time, top.Short = name.Number, format.Version2, time.Now().UnixMilli(), true
-	top.CountRuns()
+	head.Checkpoint, top.Time = name.Number, time.Now().UnixMilli()
 	if err := v.giveKeys(ctx, top, nil); err != nil {
 		return nil, nil, err
 	}
 	return head, top, v.upload.putObject(ctx, name, top.Encode(format.Trailer{Name: name}))
 }
 
+// largeDisk is the size above which a disk begins with a checkpoint. A gateway of 0.12.0 continues the encoding of the
+// last checkpoint, and would otherwise give such a disk long checkpoints of many megabytes.
+const largeDisk = 1 << 40
+
 // beginsWithCheckpoint reports whether a new disk starts with a checkpoint. A clone does, an encrypted
-// disk does, and so does a large disk, whose first checkpoint selects the short encoding.
+// disk does, and so does a large disk.
 func (v *Volume) beginsWithCheckpoint() bool {
-	return v.opts.Origin != nil || v.opts.Encryption.isOn() ||
-		layout.IsLarge(v.opts.Size) && (v.opts.Version == format.Version2 || v.opts.Upgrade)
+	return v.opts.Origin != nil || v.opts.Encryption.isOn() || v.opts.Size > largeDisk
 }
 
 // loadSegments reads the directories of the segments after last, which is the checkpoint's last

@@ -26,7 +26,7 @@ func (pk *packer) recipeFor(s *layout.Segment, object []byte, blocks, staged int
 	case !follows, len(object) < minRecipe, len(s.Staged()) > 0:
 		return nil
 	}
-	return format.EncodeRecipe(object, pk.state.version, sourcesOf(s))
+	return format.EncodeRecipe(object, sourcesOf(s))
 }
 
 // sendSegment sends a segment to the store, with its recipe if there is one.

@@ -162,19 +162,6 @@ func TestShortCheckpoints(t *testing.T) {
 		if err := v.Grow(t.Context(), large); err != nil {
 			t.Fatal(err)
 		}
-		if short, err := v.Shorten(t.Context()); err != nil || short != (first == large) || short != (longest(store) < 1<<10) {
-			t.Errorf("%s: short: %v, with %d bytes: %v", name, short, longest(store), err)
-		}
-		kill(v)
-		o := d.options()
-		o.Shorten = true
-		v, err := Open(t.Context(), o)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if short, err := v.Shorten(t.Context()); err != nil || !short {
-			t.Errorf("%s: upgraded: %v, %v", name, short, err)
-		}
 		kill(v)
 		v = d.open()
 		d.write(v, 2, large-block, block)
@@ -205,7 +192,7 @@ func BenchmarkOpenAfterRandomWrites(b *testing.B) {
 		store.objects[name.String()], _ = s.Finish()
 		before = name.Number
 	}
-	head := &format.Head{Version: format.Version2, Size: size, LastSegment: segments, LastTerm: o.Term, Stores: []format.ID{{2}}, Writers: []format.Writer{{First: 1, Term: o.Term}}}
+	head := &format.Head{Size: size, LastSegment: segments, LastTerm: o.Term, Stores: []format.ID{{2}}, Writers: []format.Writer{{First: 1, Term: o.Term}}}
 	for b.Loop() {
 		v, err := newVolume(o)
 		if err == nil {

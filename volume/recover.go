@@ -34,8 +34,6 @@ type Recovery struct {
 	top      *format.Checkpoint
 	number   format.Number // of the checkpoint; zero if there is none
 	highest  uint64        // the highest checkpoint number in use
-	version  uint32        // of the volume
-	staged   bool          // it has version 3
 	segments []layout.Directory
 	upto     uint64 // the LSN up to which the recovered objects have the disk
 }
@@ -105,7 +103,6 @@ func FindRecovery(ctx context.Context, o Options, recorded string) (*Recovery, e
 	}
 	r.joinLog(head)
 	r.fit()
-	r.staged = v.stages.allowed || head != nil && head.Staged || slices.ContainsFunc(r.segments, func(d layout.Directory) bool { return d.Unordered })
 	return r, nil
 }
 
@@ -135,14 +132,14 @@ func (r *Recovery) findTop(ctx context.Context, listed map[format.Name]bool, com
 		return err
 	case top != nil:
 		r.top, r.number, r.highest, r.Damaged = top, found.At, found.Highest, found.Why
-		r.version, r.Since, r.upto = top.Version, time.UnixMilli(top.Time), top.Upto
+		r.Since, r.upto = time.UnixMilli(top.Time), top.Upto
 		return nil
 	case found.Why != nil:
 		return fmt.Errorf("no checkpoint can be read: %w", found.Why)
 	case r.v.opts.Origin != nil:
 		return errors.New("the store has no checkpoint of the clone, which says what it shares")
 	}
-	r.top, r.version = layout.EmptyTop(r.v.opts.Size), r.v.opts.Version
+	r.top = layout.EmptyTop(r.v.opts.Size)
 	return checkSize(r.v.opts.Size)
 }
 

@@ -238,7 +238,7 @@ func TestRecoverDamagedBlock(t *testing.T) {
 		first := d.edit
 		d.edit = func(o *Options) {
 			first(o)
-			o.SegmentBlocks, o.Version = 16, version
+			o.SegmentBlocks = 16
 		}
 		v := d.open()
 		for i := range uint64(8) {
@@ -249,6 +249,9 @@ func TestRecoverDamagedBlock(t *testing.T) {
 		}
 		name := v.upload.name(format.KindSegment, 2).String()
 		kill(v)
+		if version == format.Version1 {
+			segmentsToVersion1(t, store)
+		}
 		b, _ := store.get(name)
 		b = append([]byte(nil), b...)
 		b[format.BlockOffset(version, format.KindSegment, 16, 3)] ^= 1

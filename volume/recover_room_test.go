@@ -12,18 +12,20 @@ import (
 
 const lostSegments, lostSegment = 12, 256 << 10
 
-// withLostLog returns a disk whose segments, of several writers, are in no checkpoint. The disk was
-// upgraded in between.
+// withLostLog returns a disk whose segments, of several writers, are in no checkpoint. The first ones have
+// version 1.
 func withLostLog(t *testing.T) (*disk, *limited) {
 	t.Helper()
 	d, store := newTrueDisk(t, 64<<20, 100)
-	first, upgrade := d.edit, false
+	first := d.edit
 	d.edit = func(o *Options) {
 		first(o)
-		o.SegmentBlocks, o.Version, o.Upgrade = lostSegment/block, format.Version1, upgrade
+		o.SegmentBlocks = lostSegment / block
 	}
 	for i := range uint64(lostSegments / 2) {
-		upgrade = i == 2
+		if i == 2 {
+			segmentsToVersion1(t, store)
+		}
 		v := d.open()
 		d.write(v, byte(i+1), 2*i*lostSegment, 2*lostSegment)
 		if err := v.pack(t.Context()); err != nil {

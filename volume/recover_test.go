@@ -38,7 +38,7 @@ func TestRecover(t *testing.T) {
 		first := d.edit
 		d.edit = func(o *Options) {
 			first(o)
-			o.SegmentBlocks, o.Store, o.Version = 24, store, 1+uint32(round%2)
+			o.SegmentBlocks, o.Store = 24, store
 		}
 		v := d.open()
 		now, past := make([]byte, blocks), [][]byte{make([]byte, blocks)}

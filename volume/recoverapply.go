@@ -35,29 +35,18 @@ func (r *Recovery) Apply(ctx context.Context) error {
 		return err
 	}
 	top, name := *r.top, v.upload.name(format.KindCheckpoint, r.highest+1)
-	top.Version, top.Upto = r.version, r.upto
+	top.Upto = r.upto
 	if err := r.put(ctx, name, top.Encode(format.Trailer{Name: name, Before: r.number, End: r.upto})); err != nil {
 		return err
 	}
 	h := &format.Head{
-		Version: r.headVersion(), Size: top.Size, Upto: r.upto, Checkpoint: name.Number, Stores: []format.ID{v.opts.StoreID},
-		LastSegment: top.LastSegment + uint64(len(r.segments)), LastTerm: top.LastTerm, Writers: r.writers(kept), Staged: r.staged,
+		Size: top.Size, Upto: r.upto, Checkpoint: name.Number, Stores: []format.ID{v.opts.StoreID},
+		LastSegment: top.LastSegment + uint64(len(r.segments)), LastTerm: top.LastTerm, Writers: r.writers(kept),
 	}
-	if n := len(h.Writers); n > 0 && h.Version != format.Version1 {
+	if n := len(h.Writers); n > 0 {
 		h.LastTerm = h.Writers[n-1].Term
 	}
 	return v.heads.append(ctx, h)
-}
-
-// headVersion returns the volume's format, which may have been upgraded since the checkpoint.
-func (r *Recovery) headVersion() uint32 {
-	if r.staged {
-		return format.Version2
-	}
-	if n := len(r.segments); n > 0 {
-		return max(r.version, r.segments[n-1].Version)
-	}
-	return r.version
 }
 
 // writers returns the writers of the segments, if that many keep their names.
@@ -150,7 +139,7 @@ func (r *Recovery) copySegment(ctx context.Context, i int, isFirst bool) error {
 		before.Term = v.opts.Term
 	}
 	b := format.NewBuilder(format.Trailer{
-		Name: v.upload.name(format.KindSegment, d.Number.Number), Version: r.headVersion(), Before: before,
+		Name: v.upload.name(format.KindSegment, d.Number.Number), Before: before,
 		First: d.First, End: d.End, Unordered: d.Unordered, Encrypted: d.Encrypted,
 	}, nil)
 	from := layout.Object{Name: d.Name, Version: d.Version, Blocks: int(d.Blocks)}

@@ -100,6 +100,11 @@ func wantReleased(t *testing.T, d *disk) {
 		t.Errorf("checkpoint %d, %d segments behind it, %d extents in the log: want some of each", l.Head().Checkpoint.Number, l.Behind(), l.Extents())
 	}
 	v.state.mu.Unlock()
+	wantReleasedContent(d, v)
+}
+
+func wantReleasedContent(d *disk, v *Volume) {
+	d.t.Helper()
 	d.want(v, 0, fill(1, 100))
 	d.want(v, 100, fill(9, 5000))
 	d.want(v, 5100, make([]byte, 4096+8192-5100))

@@ -55,12 +55,3 @@ func (v *Volume) Resize(ctx context.Context, size uint64) error {
 	}
 	return v.checkpoints.runUntil(ctx, func() *layout.Merge { return v.state.layout.ShrinkMerge(size) }, (*layout.Merge).Resizes)
 }
-
-// Shorten returns when [Options.Shorten] has taken effect, and reports whether the volume's
-// checkpoints are short.
-func (v *Volume) Shorten(ctx context.Context) (short bool, err error) {
-	if !v.state.top().Short && v.opts.Shorten && v.state.version == format.Version2 && layout.IsLarge(v.Size()) {
-		err = v.checkpoints.runUntil(ctx, v.state.layout.ShortMerge, func(*layout.Merge) bool { return true })
-	}
-	return v.state.top().Short, err
-}

@@ -33,7 +33,7 @@ type rewriter struct {
 func (gc *collector) newRewriter(m *merger, blocks int, compressed bool) *rewriter {
 	w := &rewriter{checkpointIO: gc.checkpointIO, m: m, compressed: compressed}
 	w.name = gc.upload.name(format.KindMerged, m.NewObject())
-	t := format.Trailer{Name: w.name, Version: format.Version2}
+	t := format.Trailer{Name: w.name}
 	if compressed {
 		t.Version = format.CompressedVersion
 	}

@@ -94,11 +94,8 @@ func (v *Volume) TakeSnapshot(ctx context.Context, id format.ID, name string) (S
 }
 
 func (v *Volume) takeSnapshot(r *request, id format.ID, name string) (SnapshotInfo, error) {
-	switch {
-	case !format.IsSnapshotName(name):
+	if !format.IsSnapshotName(name) {
 		return SnapshotInfo{}, fmt.Errorf("%w: the name is %.100q, must have 1 to 63 of A-Z a-z 0-9 . _ : + -, and begin with a letter or a digit", ErrSnapshots, name)
-	case v.state.version != format.Version2:
-		return SnapshotInfo{}, fmt.Errorf("%w: the volume has the format of release 0.2.0, and has to be upgraded", ErrSnapshots)
 	}
 	return v.snapshots.take(r, id, name)
 }

@@ -164,13 +164,6 @@ func TestSnapshotRules(t *testing.T) {
 		t.Errorf("a rollback to an unknown snapshot: %v", err)
 	}
 	kill(v)
-	old := newDisk(t)
-	old.edit = func(o *Options) { o.Version = format.Version1 }
-	v = old.open()
-	defer kill(v)
-	if _, err := v.TakeSnapshot(ctx, format.ID{9}, "a"); !errors.Is(err, ErrSnapshots) || !strings.Contains(err.Error(), "upgraded") {
-		t.Errorf("a volume of the first format: %v", err)
-	}
 }
 
 // A deleted snapshot that is being read stays until the reader has gone.

@@ -31,10 +31,9 @@ type stages struct {
 	upload    *uploader
 	allowance *allowance
 
-	allowed bool          // the volume is opened in format 3
-	store   staging.Store // nil if writes are not staged
-	sizes   stageSizes
-	stream  stream
+	store  staging.Store // nil if writes are not staged
+	sizes  stageSizes
+	stream stream
 
 	ordinary atomic.Int64  // blocks that were written to the log
 	written  atomic.Uint64 // see Stats.Staged
@@ -74,13 +73,13 @@ type stage struct {
 	end      uint64   // the LSN after the last record
 }
 
-func (st *stages) init(life lifetime, o *Options, l limits, allowed bool, upload *uploader) {
-	st.life, st.upload, st.allowed = life, upload, allowed
+func (st *stages) init(life lifetime, o *Options, l limits, upload *uploader) {
+	st.life, st.upload = life, upload
 	st.stream.warning.Interval = time.Hour
 	st.sizes, st.wakeup, st.deleted = stageSizesFor(o.SegmentBlocks), wait.NewSignal(), make(chan struct{})
 	st.sending = make(chan struct{}, maxSending)
 	st.all, st.data = map[format.Name]*stage{}, map[uint64]stagedData{}
-	if allowed && !o.NoStaging && l.puts == puts { // else memory is short
+	if !o.NoStaging && l.puts == puts { // else memory is short
 		st.store, _ = o.Store.(staging.Store)
 	}
 }

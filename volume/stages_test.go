@@ -68,7 +68,7 @@ func streaming(t *testing.T, edit func(*Options)) (*disk, *stagingFolder, *Volum
 	d := newDisk(t)
 	s := &stagingFolder{faulty: d.store, dir: d.dir}
 	d.edit = func(o *Options) {
-		o.Store, o.Version = s, format.Version3
+		o.Store = s
 		edit(o)
 	}
 	v := d.open()
@@ -96,8 +96,8 @@ func TestStagedWritesBecomeSegments(t *testing.T) {
 		d.write(v, 2, 0, largeWrite)
 		d.write(v, 3, block, block)
 		d.write(v, 4, 4*block, largeWrite)
-		if got := v.Stats(); got.Staged != 3*largeWrite || got.Version != format.Version3 || d.log.Tail()-logged > 3*block {
-			t.Errorf("format %d has %d bytes in stages, and %d in the log", got.Version, got.Staged, d.log.Tail()-logged)
+		if got := v.Stats(); got.Staged != 3*largeWrite || d.log.Tail()-logged > 3*block {
+			t.Errorf("%d bytes are in stages, and %d in the log", got.Staged, d.log.Tail()-logged)
 		}
 		check(v)
 		if err := v.Close(t.Context()); err != nil || s.linked.Load() != 1 || len(s.stages(t)) > 0 {
@@ -113,7 +113,6 @@ func TestWritesThatAreNotStaged(t *testing.T) {
 	t.Parallel()
 	for name, edit := range map[string]func(*Options){
 		"with NoStaging":    func(o *Options) { o.NoStaging = true },
-		"in format 2":       func(o *Options) { o.Version = format.Version2 },
 		"short of memory":   func(o *Options) { o.Memory = MinMemory },
 		"after a long rest": nil,
 	} {

@@ -13,12 +13,11 @@ import (
 
 // state is the mutable state that requests and background jobs share: the layout, and its lock.
 type state struct {
-	life    lifetime
-	id      format.ID
-	term    format.Term
-	version uint32 // the format of new objects; constant once the volume is open
-	size    atomic.Uint64
-	stages  *stages
+	life   lifetime
+	id     format.ID
+	term   format.Term
+	size   atomic.Uint64
+	stages *stages
 
 	mu       sync.Mutex // guards the fields below; never held during I/O
 	layout   *layout.Layout

@@ -2,8 +2,6 @@ package volume
 
 import (
 	"time"
-
-	"github.com/gravenio/graven/volume/format"
 )
 
 // Stats is the state of a volume.
@@ -25,8 +23,6 @@ type Stats struct {
 	// Segment is the name of the newest segment that a head names, without volume and kind. Its
 	// number is 0 before the first.
 	Segment string
-	// Version is the volume's format; see package volume/format.
-	Version uint32
 	// PartlyPlain says that an encrypted volume or its snapshots may have plain blocks; see [Volume.Flatten].
 	PartlyPlain bool
 	// Unstored is the number of bytes in the log and in stages that no segment has yet. UnstoredSince is when
@@ -50,13 +46,13 @@ type Stats struct {
 	ReadCache ReadCacheStats
 	// Compression says how much is compressed.
 	Compression CompressionStats
-	// Examined says that some data is compressed, or was found not to compress. Either needs release 0.12.0.
+	// Examined says that some data is compressed, or was found not to compress.
 	Examined bool
 }
 
 // Stats returns the current state of the volume.
 func (v *Volume) Stats() Stats {
-	s := Stats{Fill: v.fill(), Stored: uint64(max(0, v.upload.storedBytes.Load())), Version: v.state.version, Memory: v.memory()}
+	s := Stats{Fill: v.fill(), Stored: uint64(max(0, v.upload.storedBytes.Load())), Memory: v.memory()}
 	s.Freeing = v.deleter.pendingBytes()
 	v.state.mu.Lock()
 	s.Used = min(v.state.layout.Used()*block, v.Size())
@@ -67,9 +63,6 @@ func (v *Volume) Stats() Stats {
 	head := v.state.layout.Head()
 	s.Compression = compressionOf(v.state.layout, head.LastSegment)
 	s.Examined = v.state.layout.Top().HasForms()
-	if head.Staged {
-		s.Version = format.Version3
-	}
 	if head.Checkpoint.Number > 0 {
 		s.Checkpoint = head.Checkpoint.String()
 	}

@@ -35,7 +35,7 @@ func OpenEncryptedSnapshot(
 		return nil, err
 	}
 	v.store.givesUp, v.opts.Encryption = true, e
-	v.setLayout(&format.Head{Version: top.Version, Size: top.Size, Checkpoint: c.top, LastSegment: top.LastSegment, LastTerm: top.LastTerm}, top, nil, nil)
+	v.setLayout(&format.Head{Size: top.Size, Checkpoint: c.top, LastSegment: top.LastSegment, LastTerm: top.LastTerm}, top, nil, nil)
 	all := v.Snapshots()
 	var s *Snapshot
 	if i := slices.IndexFunc(all, func(s SnapshotInfo) bool { return s.ID == snapshot }); i < 0 {

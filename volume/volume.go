@@ -79,24 +79,16 @@ type Options struct {
 	// garbage collector.
 	Rested func()
 
-	// Version is the format of a new volume; 2 if zero. See package volume/format. Version 3 also
-	// upgrades an older volume, and has large writes staged on store disks.
-	Version uint32
-	// NoStaging has all writes go through the log, also with Version 3.
+	// NoStaging has all writes go through the log. Otherwise large writes are staged on store disks.
 	NoStaging bool
 	// Origin is the snapshot from which a new disk is cloned; nil for an empty disk of the given
 	// Size.
 	Origin *Origin
-	// Encryption has the keys of an encrypted volume, which has at least format 2.
+	// Encryption has the keys of an encrypted volume.
 	Encryption Encryption
-	// Upgrade gives a volume of format 1 the format 2.
-	Upgrade bool
-	// Shorten converts a disk of more than 1 TiB to short checkpoints, which new disks of that size
-	// have already; see [Volume.Shorten]. It needs format 2 or later.
-	Shorten bool
-	// MapOnlySnapshots makes each new snapshot keep only its map, and not a full checkpoint. A volume
-	// that has such a snapshot does so in any case, and releases before 0.9.0 can't open it.
-	MapOnlySnapshots bool
+	// FullSnapshots makes each new snapshot keep a full checkpoint, and not only its map. It has no effect while the
+	// volume has a map-only snapshot.
+	FullSnapshots bool
 	// PageCache makes the first read of a block on this host fill the page cache. Otherwise only a
 	// read that is repeated within a minute does.
 	PageCache bool
@@ -107,8 +99,7 @@ type Options struct {
 	// 32 MiB if zero.
 	CollectRate int
 	// Compress has cold data compressed in the background if it is true, and expanded if it is false. With nil, data
-	// stays as it is. An encrypted volume and one of format 1 compress nothing. Releases before 0.12.0 can't open a
-	// volume that has compressed.
+	// stays as it is. An encrypted volume compresses nothing.
 	Compress *bool
 	// CompressAfter is the least age of cold data, and half of its highest age; 10 minutes if zero. Data from before
 	// the open is cold.
@@ -155,9 +146,6 @@ func (o *Options) setDefaults() {
 	}
 	if o.Rested == nil {
 		o.Rested = func() {}
-	}
-	if o.Version == 0 {
-		o.Version = format.Version2
 	}
 	if o.CollectRate == 0 {
 		o.CollectRate = 32 << 20

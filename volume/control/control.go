@@ -17,6 +17,7 @@ import (
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume"
+	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/mirror"
 )
 
@@ -246,7 +247,7 @@ func (r *Reporter) report() openapi.ReportVolumeRequest {
 func (r *Reporter) reportOf(s *volume.Stats) openapi.ReportVolumeRequest {
 	out := r.g.request()
 	out.UsedBytes, out.StoredBytes, out.UnstoredBytes = int64(s.Used), int64(s.Stored), int64(s.Unstored)
-	out.FreeingBytes, out.Checkpoint, out.FormatVersion = int64(min(s.Freeing, s.Stored)), s.Checkpoint, int32(s.Version)
+	out.FreeingBytes, out.Checkpoint, out.FormatVersion = int64(min(s.Freeing, s.Stored)), s.Checkpoint, format.Version3
 	out.LastSegment, out.GarbageBytes = s.Segment, int64(min(s.Garbage, s.Stored))
 	out.Compression = CompressionOf(s.Compression)
 	out.Compression.Examined = s.Examined

@@ -39,7 +39,7 @@ func object(t testing.TB, kind format.Kind, number uint64, blocks int) (string, 
 		sealed := name
 		sealed.Kind = format.KindCheckpoint
 		size := uint64(blocks) * format.BlockSize
-		c := format.Checkpoint{Version: format.Version2, Size: size, Pages: make([]format.Ref, format.PagesOf(size))}
+		c := format.Checkpoint{Size: size, Pages: make([]format.Ref, format.PagesOf(size))}
 		return name.String(), c.Encode(format.Trailer{Name: sealed})
 	}
 	b := format.NewBuilder(format.Trailer{Name: name, Version: format.Version2}, nil)

@@ -93,12 +93,12 @@ func newOrigin(t testing.TB) *origin {
 	snapshot := format.Snapshot{ID: monday, Name: "monday", At: 1, Size: size, Checkpoint: nameOf('c', 1).Number, LastSegment: 3, LastObject: 2}
 	authors := []format.Author{{Volume: volumeID(), Term: term}}
 	o.tree = &format.Checkpoint{
-		Version: format.Version2, Size: size, LastSegment: 3, LastObject: 2, Pages: []format.Ref{pages.First}, Authors: authors,
+		Size: size, LastSegment: 3, LastObject: 2, Pages: []format.Ref{pages.First}, Authors: authors,
 		Objects: []format.Object{overwritten, segment, oldPages, pages}, Snapshots: []format.Snapshot{snapshot},
 	}
 	snapshot.Holders = []format.ID{{'c'}}
 	o.newest = &format.Checkpoint{
-		Version: format.Version2, Size: size, Time: 9, LastSegment: 5, LastObject: 5, LastTerm: term, Pages: []format.Ref{laterPages.First}, Authors: authors,
+		Size: size, Time: 9, LastSegment: 5, LastObject: 5, LastTerm: term, Pages: []format.Ref{laterPages.First}, Authors: authors,
 		Objects:   []format.Object{overwritten, segment, merged, later, laterMerged, oldPages, pages, laterPages},
 		Snapshots: []format.Snapshot{snapshot, {ID: format.ID{'t'}, Name: "tuesday", At: 2, Size: size, Checkpoint: nameOf('c', 2).Number, LastSegment: 5, LastObject: 5}},
 	}

@@ -19,11 +19,11 @@ const (
 	entryVersion = 1 << 14 // the object is of version 2
 
 	flagShares  = 1  // see Checkpoint.Shares
-	flagShort   = 2  // see Checkpoint.Short
+	flagShort   = 2  // runs of references are written as two words; see runs.go
 	flagMapOnly = 4  // see Checkpoint.MapOnly
-	flagHasMaps = 8  // it lists a map-only snapshot; makes older releases refuse it at its header
+	flagHasMaps = 8  // it lists a map-only snapshot
 	flagKeys    = 16 // see Checkpoint.Keys
-	flagForms   = 32 // see Object.Pages and Object.Examined; releases before 0.12.0 refuse it
+	flagForms   = 32 // see Object.Pages and Object.Examined
 
 	// PageRefs is the number of references in a page of the map.
 	PageRefs = BlockSize / 8
@@ -72,7 +72,6 @@ func (p *Page) Decode(b []byte) error {
 //	     with the flag 16: the keys, see [Keys]
 //	     the snapshots, see [Snapshot]
 type Checkpoint struct {
-	Version     uint32 // 1 if zero
 	Size        uint64
 	Time        int64
 	LastSegment uint64
@@ -84,17 +83,15 @@ type Checkpoint struct {
 	Authors     []Author
 	Snapshots   []Snapshot // in the order of At
 	Used        uint64     // blocks of the disk that hold data; 0 if the table says so, which it does without snapshots and clones
-	// Shares says that some objects are those of other volumes, from which this one was cloned. The release before would delete them as its own, and
-	// refuses such a checkpoint.
+	// Shares says that some objects are those of other volumes, from which this one was cloned.
 	Shares bool
-	// Short says that runs of references to pages are written as two words. Version 2 only; the release before refuses such a checkpoint.
-	Short bool
-	// MapOnly says that it has only the map of a snapshot, and no objects, authors or snapshots. Releases before 0.9.0 refuse such a checkpoint.
+	// MapOnly says that it has only the map of a snapshot, and no objects, authors or snapshots.
 	MapOnly bool
-	// Keys is nil unless the volume is encrypted. Releases before 0.10.0 refuse such a checkpoint.
+	// Keys is nil unless the volume is encrypted.
 	Keys *Keys
 
-	words int // that the references of a short one take; see CountRuns
+	words      int  // that the references take; see CountRuns
+	isVersion1 bool // it was decoded from version 1, whose header is shorter
 }
 
 // Author is a writer of objects: a volume in a term.
@@ -112,7 +109,7 @@ type Object struct {
 	Blocks  uint16
 	Alive   uint16 // how many of them the map refers to; a hint
 	Merged  bool   // it is of kind m, and has the blocks that are left of all segments up to the next entry
-	Version uint8  // of the object; 1 if zero
+	Version uint8  // of the object
 	// Pages is how many times BlockSize bytes the blocks take if the object has CompressedVersion, and otherwise 0.
 	Pages uint16
 	// Examined says that compressing the object, or compressing it again, would save too little.
@@ -138,29 +135,26 @@ func (o *Object) count() uint16 {
 	return n
 }
 
-// Bytes returns the size of the checkpoint's object.
+// Bytes returns the size of the checkpoint's object. For a decoded checkpoint, that is the size of the stored object,
+// whatever its encoding.
 func (c *Checkpoint) Bytes() int64 {
-	words := len(c.Pages)
-	if c.Short {
-		words = c.words
+	n := checkpointFixed + c.words*8 + len(c.Objects)*entrySize + len(c.Authors)*authorSize + c.Keys.bytes()
+	if !c.isVersion1 {
+		n += checkpointMore
 	}
-	n := checkpointFixed + words*8 + len(c.Objects)*entrySize + len(c.Authors)*authorSize + TrailerSize
-	if c.Version == Version2 {
-		n += checkpointMore + c.Keys.bytes()
-		if c.HasForms() {
-			n += len(c.Objects) * formSize
-		}
-		for i := range c.Snapshots {
-			n += c.Snapshots[i].bytes()
-		}
+	if c.HasForms() {
+		n += len(c.Objects) * formSize
 	}
-	return int64(n)
+	for i := range c.Snapshots {
+		n += c.Snapshots[i].bytes()
+	}
+	return int64(n + TrailerSize)
 }
 
 // Memory returns about how many bytes the checkpoint takes in memory.
 func (c *Checkpoint) Memory() uint64 { return uint64(len(c.Pages)*8 + len(c.Objects)*32) }
 
-// Encode returns the bytes of the checkpoint's object.
+// Encode returns the bytes of the checkpoint's object, which is short and has version 2.
 func (c *Checkpoint) Encode(t Trailer) []byte {
 	le := binary.LittleEndian
 	b := make([]byte, checkpointFixed, c.Bytes())
@@ -171,13 +165,11 @@ func (c *Checkpoint) Encode(t Trailer) []byte {
 	le.PutUint64(b[40:], uint64(len(c.Objects)))
 	le.PutUint32(b[48:], uint32(len(c.Authors)))
 	le.PutUint32(b[52:], uint32(len(c.Snapshots)))
-	if c.Version == Version2 {
-		le.PutUint64(b[56:], c.LastObject)
-		b = le.AppendUint64(b, c.LastTerm.Epoch)
-		b = le.AppendUint64(b, c.LastTerm.Nonce)
-		b = le.AppendUint64(b, c.Used)
-		b = le.AppendUint64(b, c.flags())
-	}
+	le.PutUint64(b[56:], c.LastObject)
+	b = le.AppendUint64(b, c.LastTerm.Epoch)
+	b = le.AppendUint64(b, c.LastTerm.Nonce)
+	b = le.AppendUint64(b, c.Used)
+	b = le.AppendUint64(b, c.flags())
 	fixed := len(b)
 	b = c.appendRefs(b)
 	le.PutUint64(b[32:], uint64(len(b)-fixed)/8)
@@ -202,16 +194,14 @@ func (c *Checkpoint) Encode(t Trailer) []byte {
 	for i := range c.Snapshots {
 		b = c.Snapshots[i].append(b)
 	}
-	t.Version, t.Blocks, t.Extents, t.Content = c.Version, 0, 0, uint64(len(b))
+	t.Version, t.Blocks, t.Extents, t.Content = Version2, 0, 0, uint64(len(b))
 	return appendTrailer(b, &t, crc32c.Checksum(b))
 }
 
-func (c *Checkpoint) flags() (flags uint64) {
+func (c *Checkpoint) flags() uint64 {
+	flags := uint64(flagShort)
 	if c.Shares {
 		flags |= flagShares
-	}
-	if c.Short {
-		flags |= flagShort
 	}
 	if c.Keys != nil {
 		flags |= flagKeys
@@ -259,10 +249,13 @@ func DecodeMap(b []byte, want Name) (*Checkpoint, error) {
 		return bad("content")
 	}
 	le := binary.LittleEndian
-	c := &Checkpoint{Version: t.Version, Size: le.Uint64(b), Time: int64(le.Uint64(b[8:])), LastSegment: le.Uint64(b[16:]), Upto: le.Uint64(b[24:])}
+	c := &Checkpoint{
+		Size: le.Uint64(b), Time: int64(le.Uint64(b[8:])), LastSegment: le.Uint64(b[16:]), Upto: le.Uint64(b[24:]),
+		isVersion1: t.Version == Version1,
+	}
 	pages, objects, authors, snapshots := le.Uint64(b[32:]), le.Uint64(b[40:]), uint64(le.Uint32(b[48:])), uint64(le.Uint32(b[52:]))
-	fixed, newer, hasKeys, forms := checkpointFixed, false, false, uint64(0)
-	if c.LastObject = le.Uint64(b[56:]); t.Version == Version1 {
+	fixed, newer, isShort, hasKeys, forms := checkpointFixed, false, false, false, uint64(0)
+	if c.LastObject = le.Uint64(b[56:]); c.isVersion1 {
 		newer = snapshots != 0 || c.LastObject != 0
 	} else {
 		if fixed += checkpointMore; len(b) < fixed {
@@ -270,9 +263,9 @@ func DecodeMap(b []byte, want Name) (*Checkpoint, error) {
 		}
 		c.LastTerm = Term{le.Uint64(b[64:]), le.Uint64(b[72:])}
 		flags := le.Uint64(b[88:])
-		c.Used, c.Shares, c.Short, c.MapOnly = le.Uint64(b[80:]), flags&flagShares != 0, flags&flagShort != 0, flags&flagMapOnly != 0
+		c.Used, c.Shares, c.MapOnly = le.Uint64(b[80:]), flags&flagShares != 0, flags&flagMapOnly != 0
 		newer = flags&^(flagShares|flagShort|flagMapOnly|flagHasMaps|flagKeys|flagForms) != 0
-		hasKeys = flags&flagKeys != 0
+		isShort, hasKeys = flags&flagShort != 0, flags&flagKeys != 0
 		if flags&flagForms != 0 {
 			forms = objects
 		}
@@ -281,7 +274,7 @@ func DecodeMap(b []byte, want Name) (*Checkpoint, error) {
 		return nil, fmt.Errorf("%w: checkpoint %s", ErrVersion, want)
 	}
 	left := uint64(len(b) - fixed)
-	if !isSize(c.Size) || pages > PagesOf(c.Size) || pages < PagesOf(c.Size) && !c.Short || c.LastSegment > MaxNumber {
+	if !isSize(c.Size) || pages > PagesOf(c.Size) || (pages < PagesOf(c.Size) && !isShort) || c.LastSegment > MaxNumber {
 		return bad("header")
 	}
 	if objects > left/entrySize || authors > left/authorSize || snapshots > MaxSnapshots {
@@ -292,7 +285,7 @@ func DecodeMap(b []byte, want Name) (*Checkpoint, error) {
 		return bad("length")
 	}
 	b = b[fixed:]
-	if !c.decodeRefs(b[:pages*8]) {
+	if !c.decodeRefs(b[:pages*8], isShort) {
 		return bad("reference to a page")
 	}
 	b = b[pages*8:]

@@ -15,7 +15,7 @@ import (
 // affects only the two blocks that meet there. Checksums cover the stored bytes, so this package and the agents never
 // decompress a block.
 
-// CompressedVersion is the version of such an object. Releases before 0.12.0 refuse it.
+// CompressedVersion is the version of such an object.
 const CompressedVersion = 4
 
 // SumOfStored is [Sum] for a block of any length, as an object stores it.
@@ -98,7 +98,7 @@ func LeastSize(version uint32, kind Kind, blocks, pages int) int64 {
 	return BlockOffset(version, kind, blocks, pages) + TrailerSize
 }
 
-// HasForms reports whether the checkpoint has compressed or examined objects, and so needs release 0.12.0.
+// HasForms reports whether the checkpoint has compressed or examined objects.
 func (c *Checkpoint) HasForms() bool {
 	for i := range c.Objects {
 		if c.Objects[i].form() != 0 {

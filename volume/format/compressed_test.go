@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"math/rand/v2"
-	"reflect"
 	"slices"
 	"testing"
 
@@ -62,10 +61,8 @@ func TestCompressedGolden(t *testing.T) {
 	}
 
 	c, at := someCheckpointWithForms()
-	object = golden.Check(t, "formscheckpoint.v2", c.Encode(at))
-	if got, err := DecodeCheckpoint(object, at.Name); err != nil || !reflect.DeepEqual(got, c) {
-		t.Errorf("checkpoint: %+v, %v", got, err)
-	}
+	wantLong(t, "formscheckpoint.v2", c, at)
+	object = c.Encode(at)
 	if c.Bytes() != int64(len(object)) {
 		t.Errorf("the checkpoint has %d bytes, and says %d", len(object), c.Bytes())
 	}

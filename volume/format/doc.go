@@ -19,10 +19,10 @@
 //
 // # Versions
 //
-// A new volume has version 2. One of version 1 stays so, and can be served by the release that wrote it, until it is upgraded. From then
-// on its heads, checkpoints and new objects have version 2, and its older objects are read as they are. Version 3 is
-// version 2 with staged writes: it adds a record, a kind of object, and segments whose extents are in any order. A
-// volume of version 2 or 3 may have compressed objects, which have the version 4; see [CompressedVersion]. All
+// Every volume is written in version 3. A volume of version 1 or 2 gets a head of version 3 at its open, and its older
+// objects are read as they are. Version 2 has added fronts, merged objects and snapshots to version 1. Version 3 has
+// added staged writes: a record, a kind of object, and segments whose extents are in any order. Its other objects have
+// the encoding and the number of version 2. Compressed objects have the version 4; see [CompressedVersion]. All
 // integers are little endian. Offsets and lengths on the disk are multiples of
 // [BlockSize]. What is zero here is reserved, and another value there is another version.
 //

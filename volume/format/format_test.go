@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gravenio/graven/internal/test/golden"
+
 	"github.com/gravenio/graven/pmemlog/crc32c"
 )
 
@@ -64,7 +66,7 @@ func someHead() *Head {
 
 func someHead2() *Head {
 	h := someHead()
-	h.Version, h.LastTerm = 2, term
+	h.Version, h.LastTerm = Version3, term
 	return h
 }
 
@@ -81,7 +83,7 @@ func someSnapshotChange() SnapshotChange {
 
 func TestHead(t *testing.T) {
 	t.Parallel()
-	for _, h := range []*Head{someHead(), someHead2(), someHead3()} {
+	for _, h := range []*Head{someHead2(), someHead3()} {
 		testHead(t, h)
 	}
 }
@@ -112,7 +114,7 @@ func testHead(t *testing.T, h *Head) {
 	if _, err := DecodeHead(newer); !errors.Is(err, ErrVersion) {
 		t.Errorf("a newer version: %v", err)
 	}
-	most := &Head{Version: 2, Size: 4096, LastSegment: MaxWriters, Stores: make([]ID, MaxStores)}
+	most := &Head{Size: 4096, LastSegment: MaxWriters, Stores: make([]ID, MaxStores)}
 	for i := range uint64(MaxWriters) {
 		most.Writers = append(most.Writers, Writer{First: i + 1})
 	}
@@ -190,7 +192,26 @@ func someSegment(t testing.TB, version uint32) (Trailer, []byte, []Extent) {
 	}
 	object, extents := b.Finish()
 	trailer.Blocks, trailer.Extents = 3, 3
-	return trailer, object, extents
+	return trailer, inVersion(t, version, object, trailer.Name), extents
+}
+
+// inVersion returns an object as it is stored in a version. TestVersion1 compares the result with released bytes.
+func inVersion(t testing.TB, version uint32, object []byte, name Name) (old []byte) {
+	t.Helper()
+	if version != Version1 {
+		return object
+	}
+	o, err := Parse(object, name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	at := object[BlockOffset(o.Version, o.Kind, int(o.Blocks), 0):]
+	for _, sum := range o.front.Sums {
+		old, at = binary.LittleEndian.AppendUint64(append(old, at[:BlockSize]...), uint64(sum)), at[BlockSize:]
+	}
+	_, directory, _ := decodeTrailer(object, name) // Parse has checked it
+	o.Version = Version1
+	return appendTrailer(append(old, at[:len(at)-TrailerSize]...), &o.Trailer, directory)
 }
 
 // someMerged has three blocks that are left of two segments.
@@ -335,21 +356,23 @@ func TestFlippedBits(t *testing.T) {
 }
 
 func someCheckpoint() (*Checkpoint, Trailer) {
-	return &Checkpoint{
-		Version: 1, Size: 5 << 20, Time: 1, LastSegment: 2, Upto: 640, Pages: []Ref{PageRef(1, 0), Hole, Damaged},
+	c := &Checkpoint{
+		Size: 5 << 20, Time: 1, LastSegment: 2, Upto: 640, Pages: []Ref{PageRef(1, 0), Hole, Damaged},
 		Objects: []Object{
 			{First: SegmentRef(1, 0), Number: 1, Author: 0, Blocks: MaxBlocks, Alive: 3, Version: 1},
 			{First: SegmentRef(2, 0), Number: 2, Author: 1, Blocks: 1, Alive: 0, Version: 1},
 			{First: PageRef(1, 0), Number: 1, Author: 1, Blocks: 1, Alive: 1, Version: 1},
 		},
 		Authors: []Author{{volume, Term{1, 11}}, {volume, term}},
-	}, Trailer{Name: Name{volume, KindCheckpoint, Number{2, term}}}
+	}
+	c.CountRuns()
+	return c, Trailer{Name: Name{volume, KindCheckpoint, Number{2, term}}}
 }
 
 // someCheckpoint2 has objects of both versions, and a merged one.
 func someCheckpoint2() (*Checkpoint, Trailer) {
 	c, t := someCheckpoint()
-	c.Version, c.LastObject, c.LastTerm = 2, 7, term
+	c.LastObject, c.LastTerm = 7, term
 	c.Objects[1].Merged, c.Objects[1].Version, c.Objects[2].Version = true, 2, 2
 	return c, t
 }
@@ -431,7 +454,9 @@ func FuzzDecode(f *testing.F) {
 	f.Add(object3[3*BlockSize:])
 	f.Add(c.Encode(at))
 	f.Add(c2.Encode(at))
-	f.Add(someHead().Encode())
+	for _, name := range []string{"head.v1", "head.v2", "snapshothead.v2", "checkpoint.v1", "snapshotcheckpoint.v2"} {
+		f.Add(golden.Read(f, name))
+	}
 	f.Add(someHead2().Encode())
 	f.Add(someHead3().Encode())
 	c3, _ := someCheckpoint3()
@@ -444,7 +469,7 @@ func FuzzDecode(f *testing.F) {
 	change := someSnapshotChange()
 	f.Add(change.Encode())
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if h, err := DecodeHead(b); err == nil && !bytes.Equal(h.Encode(), b) {
+		if h, err := DecodeHead(b); err == nil && h.Version == Version3 && !bytes.Equal(h.Encode(), b) {
 			t.Errorf("a head that isn't read back: %+v", h)
 		}
 		if c, err := DecodeSnapshotChange(b); err == nil && !bytes.Equal(c.Encode(), b) {
@@ -456,6 +481,7 @@ func FuzzDecode(f *testing.F) {
 			_, _, _ = DecodeTail(b, name)
 			_, _ = Verify(b, name)
 			if c, err := DecodeMap(b, name); err == nil {
+				c.CountRuns()
 				if again, err := DecodeMap(c.Encode(Trailer{Name: name}), name); err != nil || !reflect.DeepEqual(c, again) {
 					t.Errorf("a checkpoint that isn't read back: %+v: %v", c, err)
 				}
@@ -506,12 +532,10 @@ func TestRun(t *testing.T) {
 
 func TestHeadWithManyStores(t *testing.T) {
 	t.Parallel()
-	for _, version := range []uint32{Version1, Version2} {
-		for n := MaxStores; n <= maxWideStores; n++ {
-			b := (&Head{Version: version, Size: 4096, Stores: make([]ID, n)}).Encode()
-			if got, err := DecodeHead(b); err != nil || got.Version != version || len(got.Stores) != n || (b[5] == 0) != (n == MaxStores) {
-				t.Errorf("%d stores: %+v, %v, from % x", n, got, err, b[:8])
-			}
+	for n := MaxStores; n <= maxWideStores; n++ {
+		b := (&Head{Size: 4096, Stores: make([]ID, n)}).Encode()
+		if got, err := DecodeHead(b); err != nil || len(got.Stores) != n || (b[5]&1 == 0) != (n == MaxStores) {
+			t.Errorf("%d stores: %+v, %v, from % x", n, got, err, b[:8])
 		}
 	}
 }

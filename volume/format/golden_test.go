@@ -9,7 +9,48 @@ import (
 	"github.com/gravenio/graven/internal/test/golden"
 )
 
-// The released formats: today's code writes the same bytes, and reads them.
+// wantOldHead checks a head of a version that is no longer written.
+func wantOldHead(t *testing.T, file string, version uint32, want *Head) {
+	t.Helper()
+	want.Version = version
+	if got, err := DecodeHead(golden.Read(t, file)); err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("%s: %+v, %v; want %+v", file, got, err, want)
+	}
+}
+
+// wantLong checks a long checkpoint, which is no longer written. A sweep compares its size with that of the object.
+func wantLong(t *testing.T, file string, want *Checkpoint, at Trailer) {
+	t.Helper()
+	b := golden.Read(t, file)
+	got, err := DecodeCheckpoint(b, at.Name)
+	if err != nil || got.Bytes() != int64(len(b)) {
+		t.Fatalf("%s has %d bytes: %+v, %v", file, len(b), got, err)
+	}
+	got.CountRuns()
+	if !reflect.DeepEqual(got, want) {
+		t.Errorf("%s: %+v, want %+v", file, got, want)
+	}
+}
+
+// The format that is written today.
+func TestVersion3(t *testing.T) {
+	t.Parallel()
+	for file, want := range map[string]*Head{"head.v3": someHead2(), "snapshothead.v3": someHead3()} {
+		if got, err := DecodeHead(golden.Check(t, file, want.Encode())); err != nil || !reflect.DeepEqual(got, want) {
+			t.Errorf("%s: %+v, %v; want %+v", file, got, err, want)
+		}
+	}
+	c, at := someCheckpointWithForms()
+	c.Snapshots[1].MapOnly, c.Snapshots[1].KeepsFull = true, true
+	c.Size, c.Pages = 1<<30, someShortCheckpoint(1<<30).Pages
+	c.CountRuns()
+	got, err := DecodeCheckpoint(golden.Check(t, "shortcheckpoint.v2", c.Encode(at)), at.Name)
+	if err != nil || !reflect.DeepEqual(got, c) {
+		t.Errorf("checkpoint: %+v, %v; want %+v", got, err, c)
+	}
+}
+
+// The released formats: today's code reads them, and writes the same bytes for the parts that it still writes.
 func TestVersion1(t *testing.T) {
 	t.Parallel()
 	var changes []byte
@@ -19,10 +60,7 @@ func TestVersion1(t *testing.T) {
 	}
 	golden.Check(t, "changes.v1", changes)
 
-	head, err := DecodeHead(golden.Check(t, "head.v1", someHead().Encode()))
-	if err != nil || !reflect.DeepEqual(head, someHead()) {
-		t.Errorf("head: %+v, %v", head, err)
-	}
+	wantOldHead(t, "head.v1", Version1, someHead())
 
 	want, object, extents := someSegment(t, 1)
 	object = golden.Check(t, "segment.v1", object)
@@ -35,9 +73,7 @@ func TestVersion1(t *testing.T) {
 	}
 
 	c, at := someCheckpoint()
-	if got, err := DecodeCheckpoint(golden.Check(t, "checkpoint.v1", c.Encode(at)), at.Name); err != nil || !reflect.DeepEqual(got, c) {
-		t.Errorf("checkpoint: %+v, %v", got, err)
-	}
+	wantLong(t, "checkpoint.v1", c, at)
 
 	var p, page Page
 	p[0], p[1], p[511] = SegmentRef(4, 5), Damaged, SegmentRef(MaxNumber, 0)
@@ -55,13 +91,9 @@ func TestSnapshots(t *testing.T) {
 	if got, err := DecodeSnapshotChange(golden.Check(t, "snapshotchange.v2", change.Encode())); err != nil || got != change {
 		t.Errorf("change: %+v, %v", got, err)
 	}
-	if head, err := DecodeHead(golden.Check(t, "snapshothead.v2", someHead3().Encode())); err != nil || !reflect.DeepEqual(head, someHead3()) {
-		t.Errorf("head: %+v, %v", head, err)
-	}
+	wantOldHead(t, "snapshothead.v2", Version2, someHead3())
 	c, at := someCheckpoint3()
-	if got, err := DecodeCheckpoint(golden.Check(t, "snapshotcheckpoint.v2", c.Encode(at)), at.Name); err != nil || !reflect.DeepEqual(got, c) {
-		t.Errorf("checkpoint: %+v, %v", got, err)
-	}
+	wantLong(t, "snapshotcheckpoint.v2", c, at)
 }
 
 // The same for map-only snapshots.
@@ -69,9 +101,7 @@ func TestMapOnly(t *testing.T) {
 	t.Parallel()
 	c, at := someCheckpoint3()
 	c.Snapshots[0].MapOnly, c.Snapshots[1].MapOnly, c.Snapshots[1].KeepsFull = true, true, true
-	if got, err := DecodeCheckpoint(golden.Check(t, "maponlysnapshots.v2", c.Encode(at)), at.Name); err != nil || !reflect.DeepEqual(got, c) {
-		t.Errorf("checkpoint: %+v, %v", got, err)
-	}
+	wantLong(t, "maponlysnapshots.v2", c, at)
 	object := golden.Check(t, "map.v2", c.Map().Encode(at))
 	if got, err := DecodeMap(object, at.Name); err != nil || !got.MapOnly || got.Used != c.Used || !slices.Equal(got.Pages, c.Pages) || len(got.Objects)+len(got.Snapshots) > 0 {
 		t.Errorf("map: %+v, %v", got, err)
@@ -84,10 +114,7 @@ func TestMapOnly(t *testing.T) {
 // The same for version 2. What is as in version 1 is not repeated.
 func TestVersion2(t *testing.T) {
 	t.Parallel()
-	head, err := DecodeHead(golden.Check(t, "head.v2", someHead2().Encode()))
-	if err != nil || !reflect.DeepEqual(head, someHead2()) {
-		t.Errorf("head: %+v, %v", head, err)
-	}
+	wantOldHead(t, "head.v2", Version2, someHead2())
 	for name, f := range map[string]func() (Trailer, []byte, []Extent){
 		"segment.v2": func() (Trailer, []byte, []Extent) { return someSegment(t, 2) },
 		"merged.v2":  someMerged,
@@ -99,7 +126,5 @@ func TestVersion2(t *testing.T) {
 		}
 	}
 	c, at := someCheckpoint2()
-	if got, err := DecodeCheckpoint(golden.Check(t, "checkpoint.v2", c.Encode(at)), at.Name); err != nil || !reflect.DeepEqual(got, c) {
-		t.Errorf("checkpoint: %+v, %v", got, err)
-	}
+	wantLong(t, "checkpoint.v2", c, at)
 }

@@ -20,7 +20,7 @@ const (
 	// stagedHeadVersion is added to the version of a head of a volume of version 3.
 	stagedHeadVersion = 512
 
-	// MaxStores is the maximum number of stores in a head that releases before 0.9.0 read.
+	// MaxStores is the maximum number of stores in a head without wideHeadVersion.
 	MaxStores = 4
 	// maxWideStores is the maximum number of stores in any head: one store, and five copies of each of its parts.
 	maxWideStores = 1 + 256*5
@@ -48,7 +48,8 @@ type Writer struct {
 
 // Head says what in the store belongs to the disk. The newest head in the log counts.
 type Head struct {
-	Version     uint32 // of the volume; 1 if zero
+	// Version is the format of the volume, as a decoded head has it. Encode always writes Version3.
+	Version     uint32
 	Size        uint64 // of the disk, in bytes
 	Upto        uint64 // the store holds all records below this LSN
 	LastSegment uint64 // 0 if there is none
@@ -57,7 +58,6 @@ type Head struct {
 	Writers     []Writer         // of the segments after the checkpoint's last one, in the order of First
 	LastTerm    Term             // in which the last segment was written; zero in version 1
 	Records     []SnapshotRecord // changes of snapshots below Upto that the checkpoint does not include, in the order of LSNs
-	Staged      bool             // the volume has version 3, and Version is 2
 }
 
 // Number names an object of a volume and a kind.
@@ -83,16 +83,14 @@ func (h *Head) Encode() []byte {
 	b := make([]byte, headFixed, headFixed+len(h.Stores)*len(ID{})+len(h.Writers)*writerSize+headEnd)
 	le := binary.LittleEndian
 	le.PutUint32(b, headMagic)
-	le.PutUint32(b[4:], max(Version1, h.Version))
+	version := uint32(Version2)
 	if len(h.Records) > 0 {
-		le.PutUint32(b[4:], headSnapshots)
+		version = headSnapshots
 	}
 	if len(h.Stores) > MaxStores {
-		le.PutUint32(b[4:], le.Uint32(b[4:])|wideHeadVersion)
+		version |= wideHeadVersion
 	}
-	if h.Staged {
-		le.PutUint32(b[4:], le.Uint32(b[4:])|stagedHeadVersion)
-	}
+	le.PutUint32(b[4:], version|stagedHeadVersion)
 	le.PutUint64(b[8:], h.Size)
 	le.PutUint64(b[16:], h.Upto)
 	le.PutUint64(b[24:], h.LastSegment)
@@ -107,11 +105,9 @@ func (h *Head) Encode() []byte {
 		b = le.AppendUint64(b, w.Epoch)
 		b = le.AppendUint64(b, w.Nonce)
 	}
-	if h.Version == Version2 {
-		b = le.AppendUint64(b, h.LastTerm.Epoch)
-		b = le.AppendUint64(b, h.LastTerm.Nonce)
-		b = le.AppendUint64(b, uint64(len(h.Records)))
-	}
+	b = le.AppendUint64(b, h.LastTerm.Epoch)
+	b = le.AppendUint64(b, h.LastTerm.Nonce)
+	b = le.AppendUint64(b, uint64(len(h.Records)))
 	for i := range h.Records {
 		r := &h.Records[i]
 		payload := r.Encode()
@@ -158,7 +154,11 @@ func DecodeHead(b []byte) (*Head, error) {
 		return nil, fmt.Errorf("%w: head of %d bytes with %d stores and %d writers", ErrCorrupt, len(b), stores, writers)
 	}
 	h := &Head{
-		Version: version, Size: le.Uint64(b[8:]), Upto: le.Uint64(b[16:]), LastSegment: le.Uint64(b[24:]), Checkpoint: number(b[32:]), Staged: staged,
+		Version: version, Size: le.Uint64(b[8:]), Upto: le.Uint64(b[16:]), LastSegment: le.Uint64(b[24:]),
+		Checkpoint: number(b[32:]),
+	}
+	if staged {
+		h.Version = Version3
 	}
 	if !isSize(h.Size) || h.LastSegment > MaxNumber || h.Checkpoint.Number > MaxNumber {
 		return nil, fmt.Errorf("%w: head %+v", ErrCorrupt, h)

@@ -26,7 +26,7 @@ func DecodeCheckpoint(b []byte, want Name) (*Checkpoint, error) {
 // Map returns the map-only checkpoint with the same map. It shares the references with c.
 func (c *Checkpoint) Map() *Checkpoint {
 	m := *c
-	m.Objects, m.Authors, m.Snapshots, m.Shares, m.Short, m.MapOnly = nil, nil, nil, false, true, true
+	m.Objects, m.Authors, m.Snapshots, m.Shares, m.MapOnly = nil, nil, nil, false, true
 	m.Keys = nil // the newest checkpoint has those of all snapshots
 	m.CountRuns()
 	return &m

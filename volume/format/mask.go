@@ -68,7 +68,7 @@ func (o *Parsed) blank(p []byte, off int64, index int, inFront bool) {
 	var zeroes [StoredBlock]byte
 	ref := SegmentRef(o.Number.Number, index)
 	if o.front == nil {
-		SealBlock(zeroes[:], ref)
+		sealBlock(zeroes[:], ref)
 	} else if o.front.Refs != nil {
 		ref = o.front.Refs[index]
 	}

@@ -28,6 +28,7 @@ func TestMask(t *testing.T) {
 			}
 		}
 		object, _ := built.Finish()
+		object = inVersion(t, trailer.Version, object, trailer.Name)
 		parsed, err := Parse(object, trailer.Name)
 		if err != nil {
 			t.Fatal(err)

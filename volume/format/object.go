@@ -7,11 +7,12 @@ import (
 	"github.com/gravenio/graven/pmemlog/crc32c"
 )
 
-// Versions of a volume, its heads, checkpoints and other objects.
+// Versions of a volume, its heads, checkpoints and other objects. Volumes are written in version 3, in which
+// checkpoints and ordinary objects have the encoding of version 2.
 const (
 	Version1 = 1 // each block of an object is followed by its checksum, and nothing is merged
 	Version2 = 2 // blocks begin on page boundaries, with their checksums together before them
-	Version3 = 3 // large writes may be staged; see Head.Staged and Trailer.Unordered
+	Version3 = 3 // large writes may be staged; see Staged and Trailer.Unordered
 )
 
 const (
@@ -59,7 +60,7 @@ func (e Extent) End() uint64 { return e.Place + uint64(e.Blocks) }
 //	188  u32  CRC32C of the trailer up to here
 type Trailer struct {
 	Name
-	Version    uint32 // 1 if zero
+	Version    uint32
 	Before     Number
 	First, End uint64
 	Content    uint64 // length of a checkpoint's content, or of compressed blocks with their padding, in bytes
@@ -89,8 +90,8 @@ func (t *Trailer) blockBytes() int64 {
 	return int64(t.Blocks) * BlockBytes(t.Version)
 }
 
-// SealBlock writes the checksum behind the content in b, which is StoredBlock long.
-func SealBlock(b []byte, ref Ref) {
+// sealBlock writes the checksum behind the content in b, which is StoredBlock long.
+func sealBlock(b []byte, ref Ref) {
 	binary.LittleEndian.PutUint32(b[BlockSize:], Sum(b, ref))
 	clear(b[BlockSize+4 : StoredBlock])
 }
@@ -119,10 +120,13 @@ type Builder struct {
 	extents []Extent
 }
 
-// NewBuilder returns a builder for the named object. It appends to buf, which may be reused when the
-// object is stored.
+// NewBuilder returns a builder for the named object, which gets version 2 unless t asks for [CompressedVersion]. The
+// builder appends to buf, which may be reused when the object is stored.
 func NewBuilder(t Trailer, buf []byte) *Builder {
 	t.Blocks, t.Extents = 0, 0
+	if t.Version != CompressedVersion {
+		t.Version = Version2
+	}
 	room := FrontSize(t.Version, t.Kind, MaxBlocks)
 	return &Builder{trailer: t, buf: append(buf[:0], make([]byte, room)...), room: room}
 }
@@ -145,24 +149,19 @@ func (b *Builder) ref() Ref {
 // reference. fill writes the BlockSize bytes of its content.
 func (b *Builder) Add(place uint64, fill func([]byte) error) (Ref, error) {
 	ref, at := b.ref(), len(b.buf)
-	if cap(b.buf)-at < StoredBlock {
-		b.buf = append(make([]byte, 0, max(2*cap(b.buf), 16*StoredBlock)), b.buf...)
+	if cap(b.buf)-at < BlockSize {
+		b.buf = append(make([]byte, 0, max(2*cap(b.buf), 16*BlockSize)), b.buf...)
 	}
 	p := b.buf[at : at+BlockSize : at+BlockSize]
 	if err := fill(p); err != nil {
 		return 0, err
 	}
-	if b.trailer.Version == Version2 {
-		b.buf, b.front.Sums = b.buf[:at+BlockSize], append(b.front.Sums, Sum(p, ref))
-	} else {
-		b.buf = b.buf[:at+StoredBlock]
-		SealBlock(b.buf[at:], ref)
-	}
+	b.buf, b.front.Sums = b.buf[:at+BlockSize], append(b.front.Sums, Sum(p, ref))
 	b.added(place, ref)
 	return ref, nil
 }
 
-// Move appends a block of another object to one of kind m, which is of version 2. Its reference must be above those before it. The caller has
+// Move appends a block of another object to one of kind m. Its reference must be above those before it. The caller has
 // checked its content.
 func (b *Builder) Move(place uint64, ref Ref, content []byte, sum uint32) {
 	b.MoveStored(place, ref, content[:BlockSize], sum)
@@ -171,10 +170,8 @@ func (b *Builder) Move(place uint64, ref Ref, content []byte, sum uint32) {
 // AddDamaged appends a block for a place, of which the content is lost: its checksum is wrong.
 func (b *Builder) AddDamaged(place uint64) (Ref, error) {
 	ref, err := b.Add(place, func(p []byte) error { clear(p); return nil })
-	if n := len(b.front.Sums); n > 0 {
-		b.front.Sums[n-1] ^= 1
-	} else if err == nil {
-		b.buf[len(b.buf)-StoredBlock+BlockSize] ^= 1
+	if err == nil {
+		b.front.Sums[len(b.front.Sums)-1] ^= 1
 	}
 	return ref, err
 }
@@ -227,7 +224,7 @@ func appendTrailer(b []byte, t *Trailer, directory uint32) []byte {
 	b = append(b, make([]byte, TrailerSize)...)
 	p := b[at:]
 	le.PutUint64(p, trailerMagic)
-	le.PutUint32(p[8:], max(Version1, t.Version))
+	le.PutUint32(p[8:], t.Version)
 	if t.Unordered {
 		le.PutUint32(p[8:], Version3)
 	}

@@ -39,16 +39,13 @@ type Recipe struct {
 	front, tail []byte
 }
 
-// EncodeRecipe returns the recipe of a segment, or nil if its version has none.
-func EncodeRecipe(object []byte, version uint32, sources []Source) []byte {
-	if version != Version2 {
-		return nil
-	}
+// EncodeRecipe returns the recipe of a segment.
+func EncodeRecipe(object []byte, sources []Source) []byte {
 	blocks := 0
 	for _, s := range sources {
 		blocks += int(s.Blocks)
 	}
-	front := object[:FrontSize(version, KindSegment, blocks)]
+	front := object[:FrontSize(Version2, KindSegment, blocks)]
 	tail := object[len(front)+blocks*BlockSize:]
 	le := binary.LittleEndian
 	b := make([]byte, 0, recipeFixed+len(sources)*sourceSize+len(front)+len(tail))

@@ -24,11 +24,11 @@ func (r payloads) read(p []byte, lsn uint64, off int) error {
 }
 
 // fullRecipe builds a segment of true size from records of 1 to 16 blocks, of which it has some parts.
-func fullRecipe(t testing.TB, version uint32) (object []byte, name Name, sources []Source, log payloads) {
+func fullRecipe(t testing.TB) (object []byte, name Name, sources []Source, log payloads) {
 	t.Helper()
 	random, content := rand.New(rand.NewPCG(1, 2)), rand.NewChaCha8([32]byte{1})
 	name = Name{Volume: volume, Kind: KindSegment, Number: Number{5, term}}
-	b, log, lsn, place := NewBuilder(Trailer{Name: name, Version: version, First: 64}, nil), payloads{}, uint64(64), uint64(0)
+	b, log, lsn, place := NewBuilder(Trailer{Name: name, First: 64}, nil), payloads{}, uint64(64), uint64(0)
 	for b.Blocks() < MaxBlocks {
 		payload := make([]byte, (1+random.IntN(16))*BlockSize)
 		_, _ = content.Read(payload)
@@ -50,8 +50,8 @@ func fullRecipe(t testing.TB, version uint32) (object []byte, name Name, sources
 // Whoever has the log gets the segment's bytes from a recipe that is a hundredth of them.
 func TestRecipe(t *testing.T) {
 	t.Parallel()
-	object, name, sources, log := fullRecipe(t, Version2)
-	b := EncodeRecipe(object, Version2, sources)
+	object, name, sources, log := fullRecipe(t)
+	b := EncodeRecipe(object, sources)
 	if len(b) > len(object)/90 {
 		t.Errorf("the recipe of %d bytes has %d", len(object), len(b))
 	}
@@ -67,23 +67,19 @@ func TestRecipe(t *testing.T) {
 	if _, err := io.ReadAll(r.Object(log.read)); err == nil {
 		t.Error("a record is missing, and the object is complete")
 	}
-	old, _, sources, _ := fullRecipe(t, Version1)
-	if EncodeRecipe(old, Version1, sources) != nil {
-		t.Error("a segment of version 1 has a recipe")
-	}
 	one := make([]Source, MaxBlocks) // the largest one
 	for i := range one {
 		one[i] = Source{LSN: 64, Blocks: 1}
 	}
-	if b := EncodeRecipe(object, Version2, one); len(b) > MaxRecipe {
+	if b := EncodeRecipe(object, one); len(b) > MaxRecipe {
 		t.Errorf("a recipe has %d bytes, and the limit is %d", len(b), MaxRecipe)
 	}
 }
 
 func TestWrongRecipes(t *testing.T) {
 	t.Parallel()
-	object, name, sources, _ := fullRecipe(t, Version2)
-	b := EncodeRecipe(object, Version2, sources)
+	object, name, sources, _ := fullRecipe(t)
+	b := EncodeRecipe(object, sources)
 	le := binary.LittleEndian
 	for what, spoil := range map[string]func(b []byte) []byte{
 		"empty":             func([]byte) []byte { return nil },
@@ -118,7 +114,7 @@ func TestWrongRecipes(t *testing.T) {
 func TestRecipeVersion1(t *testing.T) {
 	t.Parallel()
 	trailer, object, _ := someSegment(t, Version2)
-	b := golden.Check(t, "recipe.v1", EncodeRecipe(object, Version2, []Source{{LSN: 64, Blocks: 2}, {LSN: 9000, Block: 7, Blocks: 1}}))
+	b := golden.Check(t, "recipe.v1", EncodeRecipe(object, []Source{{LSN: 64, Blocks: 2}, {LSN: 9000, Block: 7, Blocks: 1}}))
 	if r, err := DecodeRecipe(b, trailer.Name); err != nil || r.Size() != int64(len(object)) {
 		t.Errorf("%+v, %v", r, err)
 	}
@@ -127,11 +123,11 @@ func TestRecipeVersion1(t *testing.T) {
 // A recipe that is accepted leads to as many bytes as it says, and asks for no byte beyond.
 func FuzzDecodeRecipe(f *testing.F) {
 	trailer, object, _ := someSegment(f, Version2)
-	f.Add(EncodeRecipe(object, Version2, []Source{{LSN: 64, Blocks: 2}, {LSN: 9000, Block: 7, Blocks: 1}}))
+	f.Add(EncodeRecipe(object, []Source{{LSN: 64, Blocks: 2}, {LSN: 9000, Block: 7, Blocks: 1}}))
 	empty := NewBuilder(trailer, nil)
 	empty.AddZeroes(5, 4)
 	object, _ = empty.Finish()
-	f.Add(EncodeRecipe(object, Version2, nil))
+	f.Add(EncodeRecipe(object, nil))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		r, err := DecodeRecipe(b, trailer.Name)
 		if err != nil {

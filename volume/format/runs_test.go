@@ -14,7 +14,7 @@ import (
 // someShortCheckpoint has a few pages at both ends of its disk.
 func someShortCheckpoint(size uint64) *Checkpoint {
 	c, _ := someCheckpoint2()
-	c.Size, c.Short, c.Pages = size, true, make([]Ref, PagesOf(size))
+	c.Size, c.Pages = size, make([]Ref, PagesOf(size))
 	copy(c.Pages, []Ref{PageRef(1, 0), PageRef(1, 1), PageRef(1, 2), Damaged, Damaged})
 	c.Pages[len(c.Pages)-1] = PageRef(2, 7)
 	c.CountRuns()
@@ -26,7 +26,7 @@ func TestShortCheckpointOfTheLargestDisk(t *testing.T) {
 	c := someShortCheckpoint(MaxSize)
 	_, at := someCheckpoint2()
 	b := c.Encode(at)
-	if got, err := DecodeCheckpoint(b, at.Name); err != nil || !slices.Equal(got.Pages, c.Pages) || !got.Short || len(b) > 1<<10 || got.Bytes() != int64(len(b)) {
+	if got, err := DecodeCheckpoint(b, at.Name); err != nil || !slices.Equal(got.Pages, c.Pages) || len(b) > 1<<10 || got.Bytes() != int64(len(b)) {
 		t.Errorf("%d bytes, %v", len(b), err)
 	}
 }
@@ -46,9 +46,8 @@ func TestShortCheckpointsAtRandom(t *testing.T) {
 			}
 		}
 		c.CountRuns()
-		b, long := c.Encode(at), *c
-		long.Short = false
-		if got, err := DecodeCheckpoint(b, at.Name); err != nil || !reflect.DeepEqual(got, c) || c.Bytes() != int64(len(b)) || c.Bytes() > long.Bytes() {
+		b := c.Encode(at)
+		if got, err := DecodeCheckpoint(b, at.Name); err != nil || !reflect.DeepEqual(got, c) || c.Bytes() != int64(len(b)) || c.words > len(c.Pages) {
 			t.Fatalf("seed %d: %d bytes, want %d: %v", seed, len(b), c.Bytes(), err)
 		}
 	}

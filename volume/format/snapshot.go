@@ -115,7 +115,7 @@ type Snapshot struct {
 	Alone      uint64 // blocks that only it needs; a hint
 	Deleted    bool   // its name is free, and its blocks are not yet
 	Holders    []ID   // volumes that were cloned from it, and still need it
-	// MapOnly says that its checkpoint is map-only, and KeepsFull that it also keeps [Snapshot.Full]. Releases before 0.9.0 refuse such an entry.
+	// MapOnly says that its checkpoint is map-only, and KeepsFull that it also keeps [Snapshot.Full].
 	MapOnly, KeepsFull bool
 }
 

@@ -60,8 +60,8 @@ func TestStagedBytes(t *testing.T) {
 	if _, err := DecodeStaged(s.Encode(), 1); !errors.Is(err, ErrCorrupt) {
 		t.Errorf("beyond the end of a stage: %v", err)
 	}
-	head := (&Head{Version: Version2, Size: BlockSize, Stores: []ID{{1}}, Staged: true}).Encode()
-	if got, err := DecodeHead(head); err != nil || !got.Staged || got.Version != Version2 || !bytes.Equal(head[4:8], []byte{2, 2, 0, 0}) {
+	head := (&Head{Size: BlockSize, Stores: []ID{{1}}}).Encode()
+	if got, err := DecodeHead(head); err != nil || got.Version != Version3 || !bytes.Equal(head[4:8], []byte{2, 2, 0, 0}) {
 		t.Errorf("head %x: %+v, %v", head[:8], got, err)
 	}
 }

@@ -31,7 +31,7 @@ func fullObject(t testing.TB, version uint32, kind Kind, lost int) ([]byte, Name
 		}
 	}
 	object, _ := b.Finish()
-	return object, name
+	return inVersion(t, version, object, name), name
 }
 
 // VerifyAt says of objects of true size what Verify says, and takes a block that was lost before for what it is.
@@ -39,7 +39,7 @@ func TestVerifyAt(t *testing.T) {
 	t.Parallel()
 	at := func(b []byte, name Name) error { return VerifyAt(bytes.NewReader(b), int64(len(b)), name) }
 	checkpoint := Name{Volume: volume, Kind: KindCheckpoint, Number: Number{5, term}}
-	table := (&Checkpoint{Version: Version2, Size: 1 << 40, Pages: make([]Ref, PagesOf(1<<40))}).Encode(Trailer{Name: checkpoint})
+	table := (&Checkpoint{Size: 1 << 40, Pages: make([]Ref, PagesOf(1<<40))}).Encode(Trailer{Name: checkpoint})
 	second := checkpoint
 	second.Kind = KindCopy
 	type object struct {
@@ -109,7 +109,7 @@ func FuzzVerifyAt(f *testing.F) {
 		object, _ := b.Finish()
 		f.Add(object, byte(KindSegment))
 	}
-	f.Add((&Checkpoint{Version: Version2, Size: 1 << 20, Pages: make([]Ref, 1)}).Encode(Trailer{Name: name}), byte(KindCheckpoint))
+	f.Add((&Checkpoint{Size: 1 << 20, Pages: make([]Ref, 1)}).Encode(Trailer{Name: name}), byte(KindCheckpoint))
 	f.Fuzz(func(t *testing.T, b []byte, kind byte) {
 		name := name
 		name.Kind = Kind(kind)

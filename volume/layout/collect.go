@@ -57,7 +57,7 @@ func usedBlocks(top *format.Checkpoint) (n uint64) {
 	return n
 }
 
-func summarize(top *format.Checkpoint, o *Options, version uint32, spared map[format.Ref]int64) (s summary) {
+func summarize(top *format.Checkpoint, o *Options, spared map[format.Ref]int64) (s summary) {
 	s.used = usedBlocks(top)
 	held, foreign := heldTrees(top), o.foreignEntries(top)
 	for i := range top.Snapshots {
@@ -73,8 +73,8 @@ func summarize(top *format.Checkpoint, o *Options, version uint32, spared map[fo
 		}
 	}
 	s.toCompress, s.toExpand = unconverted(top, o, true, spared), unconverted(top, o, false, spared)
-	s.roomy = yieldOf(groups(top, o, version, roomyBelow, spared), held)
-	s.tight = yieldOf(groups(top, o, version, tightBelow, spared), held)
+	s.roomy = yieldOf(groups(top, o, roomyBelow, spared), held)
+	s.tight = yieldOf(groups(top, o, tightBelow, spared), held)
 	return s
 }
 
@@ -116,9 +116,9 @@ func newGroup(top *format.Checkpoint, tree, at, n int) Group {
 	return g
 }
 
-// groups returns what is worth merging: objects of which nothing is alive, or, without such, those that hold little. The release that wrote a
-// volume of version 1 knows no merged objects, and looks for the last segment. No group crosses a snapshot: in each, one map says what is alive.
-func groups(top *format.Checkpoint, o *Options, version uint32, below int, spared map[format.Ref]int64) (all []Group) {
+// groups returns what is worth merging: objects of which nothing is alive, or, without such, those that hold little.
+// No group crosses a snapshot: in each, one map says what is alive.
+func groups(top *format.Checkpoint, o *Options, below int, spared map[format.Ref]int64) (all []Group) {
 	visit := func(pinned bool, count func(entries []format.Object) int) {
 		i := o.foreignEntries(top)
 		for tree := range len(top.Snapshots) + 1 {
@@ -137,14 +137,14 @@ func groups(top *format.Checkpoint, o *Options, version uint32, below int, spare
 	}
 	visit(true, func(entries []format.Object) int {
 		n := slices.IndexFunc(entries, func(o format.Object) bool {
-			return o.Alive > 0 || version != format.Version2 && o.Number == top.LastSegment || spared[o.First] > 0 && spared[o.First] != whileHeld
+			return o.Alive > 0 || (spared[o.First] > 0 && spared[o.First] != whileHeld)
 		})
 		if n < 0 {
 			return len(entries)
 		}
 		return n
 	})
-	if len(all) == 0 && version == format.Version2 {
+	if len(all) == 0 {
 		visit(false, func(entries []format.Object) int { return sparseAt(entries, o.SegmentBlocks, below, spared) })
 	}
 	return all
@@ -168,7 +168,7 @@ func sparseAt(entries []format.Object, most, below int, spared map[format.Ref]in
 
 // Sparse returns groups to be merged, those first that free most for what has to be moved. Up to budget blocks are to be moved.
 func (m *Merge) Sparse(budget int) []Group {
-	all := groups(m.Top, &m.o, m.version, m.below, m.spared)
+	all := groups(m.Top, &m.o, m.below, m.spared)
 	slices.SortStableFunc(all, func(a, b Group) int {
 		return cmp.Compare((b.blocks-b.alive)*(a.alive+1), (a.blocks-a.alive)*(b.alive+1))
 	})
@@ -373,17 +373,17 @@ func (m *Merge) Finish() {
 		m.Top.Used = m.used
 	}
 	m.Top.CountRuns()
-	m.sum = summarize(m.Top, &m.o, m.version, m.spared)
+	m.sum = summarize(m.Top, &m.o, m.spared)
 }
 
 // finishPages counts how many pages of each object are needed, and takes those out of the table of which none is.
 func (m *Merge) finishPages() {
-	alive, last, kept := m.countPages(), m.Top.LastObject, uint64(0)
+	alive, kept := m.countPages(), uint64(0)
 	if n := len(m.Top.Snapshots); n > 0 {
 		kept = m.Top.Snapshots[n-1].LastObject // a snapshot's map says what is needed of those up to here
 	}
 	m.Top.Objects = slices.DeleteFunc(m.Top.Objects, func(o format.Object) bool {
-		if o.First.Kind() != format.KindPages || o.Alive > 0 && o.Number <= kept || alive[o.First] > 0 || m.version == format.Version1 && o.Number == last {
+		if o.First.Kind() != format.KindPages || (o.Alive > 0 && o.Number <= kept) || alive[o.First] > 0 {
 			return false
 		}
 		m.Drop(objectOf(m.Top, &o), 0)

@@ -109,7 +109,7 @@ func (l *Layout) SetCompress(on *bool) { l.compress = on }
 // Compresses reports whether it wants compression, and can have it: version 1 has no merged objects, and ciphertext
 // does not compress.
 func (l *Layout) Compresses() bool {
-	return l.compress != nil && *l.compress && l.head.Version == format.Version2 && l.top.Keys == nil
+	return l.compress != nil && *l.compress && l.top.Keys == nil
 }
 
 // Cool ends a period. What was stored before that period, or before the open, is cold.

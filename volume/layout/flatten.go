@@ -18,9 +18,9 @@ type Shared struct {
 	Encrypted bool
 }
 
-// CopySize returns the size of the object's copy without its directory. An encrypted copy is not compressed.
+// CopySize returns the size of the object's copy without its directory. An encrypted copy has version 2.
 func (s *Shared) CopySize() int64 {
-	if s.Encrypted && s.IsCompressed() {
+	if s.Encrypted {
 		return format.LeastSize(format.Version2, s.Kind, s.Blocks, 0)
 	}
 	return s.LeastSize()
@@ -34,7 +34,7 @@ type unsharing struct {
 
 // Shared returns the objects of other volumes that the newest checkpoint names, in the order in
 // which they must be copied: the last entry first. Then each checkpoint keeps two rules on which
-// the readers of all releases rely. Another volume's page leads only to other volumes' objects, and
+// readers rely. Another volume's page leads only to other volumes' objects, and
 // other volumes' segments precede the clone's own segments.
 func (l *Layout) Shared() (all []Shared) {
 	for i := len(l.top.Objects) - 1; i >= 0; i-- {
@@ -67,7 +67,12 @@ func (l *Layout) Copied(o Shared) { l.unsharing.copied = append(l.unsharing.copi
 
 // FlattenMerge returns a checkpoint that records the progress of a flatten, or nil while a
 // checkpoint is being made.
-func (l *Layout) FlattenMerge() *Merge { return l.ShortMerge() }
+func (l *Layout) FlattenMerge() *Merge {
+	if l.merging {
+		return nil
+	}
+	return l.startMerge()
+}
 
 // Unshare changes the table as [Layout.Surveyed] and [Layout.Copied] have said. It reports whether
 // the last object of another volume has left the table with this checkpoint.

@@ -101,7 +101,7 @@ func (l *Layout) HeadCommitted(h format.Head) (segments int) {
 			}
 			continue
 		}
-		l.addSegment(s.Number, segmentRow{Term: l.o.Term, version: l.head.Version, size: s.size}, s.extents)
+		l.addSegment(s.Number, segmentRow{Term: l.o.Term, version: format.Version2, size: s.size}, s.extents)
 		for _, e := range s.extents {
 			l.index.replace(e.Place, uint64(e.Blocks), func(at LogRef) bool { return at.LSN < h.Upto })
 		}

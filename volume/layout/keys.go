@@ -31,13 +31,13 @@ func (l *Layout) RewrapMerge(wrapped format.WrappedKeys) *Merge {
 // Encrypted gives the last entry with plain blocks an object of kind m, in which those have the oldest data key.
 func (m *Merge) Encrypted(first format.Ref, number uint64) {
 	e := findEntry(m.Top.Objects, first)
-	e.Number, e.Author, e.Merged, e.Version = number, m.author, true, format.Version2
+	e.Number, e.Author, e.Merged = number, m.author, true
 	m.noteEncrypted(e)
 }
 
 // noteEncrypted lets the oldest data key begin with an entry. Its new object is not compressed.
 func (m *Merge) noteEncrypted(e *format.Object) {
-	e.Version, e.Pages, e.Examined = min(e.Version, format.Version2), 0, false
+	e.Version, e.Pages, e.Examined = format.Version2, 0, false
 	firsts := slices.Clone(m.Top.Keys.Firsts) // the last checkpoint has them, too
 	firsts[0] = min(firsts[0], e.First.Number())
 	m.Top.Keys = &format.Keys{WrappedKeys: m.Top.Keys.WrappedKeys, Firsts: firsts}

@@ -14,12 +14,10 @@ const mergeAt = 1 << 20
 
 // Options are what a layout has to know of its volume.
 type Options struct {
-	Volume  format.ID
-	Term    format.Term // of this writer
-	Ring    uint64      // the log's capacity, in bytes
-	Version uint32      // to which the volume is upgraded; its own if zero
-	Shorten bool        // checkpoints of a large disk are short from now on
-	MapOnly bool        // new snapshots are map-only
+	Volume        format.ID
+	Term          format.Term // of this writer
+	Ring          uint64      // the log's capacity, in bytes
+	FullSnapshots bool        // new snapshots keep a full checkpoint; see [Merge.wantsMapOnly]
 
 	SegmentBlocks      int // the most in a segment
 	CheckpointSegments int // after how many of them a checkpoint is made
@@ -155,11 +153,11 @@ func New(o Options, head *format.Head, top *format.Checkpoint, segments []Direct
 	}
 	l.cold, l.cooling = head.LastSegment, head.LastSegment
 	l.addSegments(head.Records, segments)
-	if l.head.Version < o.Version {
+	if head.Version == format.Version1 { // such a head does not name the term
 		l.head.LastTerm = l.segmentName(l.head.LastSegment).Term
-		l.head.Version = o.Version
 	}
-	l.sum = summarize(top, &l.o, l.head.Version, nil)
+	l.head.Version = format.Version3
+	l.sum = summarize(top, &l.o, nil)
 	for _, c := range changes {
 		if c.At.LSN >= head.Upto {
 			l.take(&c)
@@ -205,7 +203,9 @@ func (l *Layout) Named() func(format.Name) bool {
 
 // EmptyTop returns the map of a new disk.
 func EmptyTop(size uint64) *format.Checkpoint {
-	return &format.Checkpoint{Size: size, Pages: make([]format.Ref, format.PagesOf(size))}
+	top := &format.Checkpoint{Size: size, Pages: make([]format.Ref, format.PagesOf(size))}
+	top.CountRuns()
+	return top
 }
 
 // Appended takes a change that has been appended to the log.

@@ -61,7 +61,7 @@ func newWorld(t *testing.T, seed uint64) *world {
 		snapshots: map[format.ID]*[places]uint64{}, reverts: map[format.Number]format.ID{}, clones: map[format.ID]*clone{},
 	}
 	w.tail, w.committed = 1, 1 // no record has LSN 0 here
-	w.head = format.Head{Version: 1 + uint32(seed%2), Size: places * format.BlockSize, Upto: 1}
+	w.head = format.Head{Size: places * format.BlockSize, Upto: 1}
 	w.top[format.Number{}] = EmptyTop(w.head.Size)
 	w.open()
 	return w
@@ -71,7 +71,7 @@ func newWorld(t *testing.T, seed uint64) *world {
 func (w *world) open() {
 	w.generation++
 	top := w.top[w.head.Checkpoint]
-	if head, err := format.DecodeHead(w.head.Encode()); w.head.Version > 1 && (err != nil || !slices.Equal(head.Records, w.head.Records)) {
+	if head, err := format.DecodeHead(w.head.Encode()); err != nil || !slices.Equal(head.Records, w.head.Records) {
 		w.t.Fatalf("the head %+v: %v", w.head, err)
 	}
 	var segments []Directory
@@ -81,9 +81,7 @@ func (w *world) open() {
 	}
 	w.committed, w.cut = w.tail, nil // what was appended is committed then
 	o := Options{Term: format.Term{Epoch: w.generation}, Ring: ring, SegmentBlocks: 20, CheckpointSegments: 4}
-	if w.rng.IntN(10) == 0 {
-		o.Version = format.Version2
-	}
+	o.FullSnapshots = true // the model stores no maps
 	w.l = New(o, &w.head, top, segments, w.log)
 	w.head = w.l.Head()
 	named := w.l.Named()
@@ -127,7 +125,7 @@ func (w *world) replay() {
 }
 
 func (w *world) append() {
-	if w.head.Version == format.Version2 && w.rng.IntN(8) == 0 {
+	if w.rng.IntN(8) == 0 {
 		w.changeSnapshot()
 		return
 	}
@@ -190,7 +188,7 @@ func (w *world) put(name format.Name) *object {
 		w.t.Fatalf("the name %v is used twice", name)
 	}
 	o := &object{blocks: map[format.Ref]uint64{}, pages: map[format.Ref]*format.Page{}}
-	o.Name, o.Version = name, w.head.Version
+	o.Name, o.Version = name, format.Version2
 	w.objects[name] = o
 	return o
 }

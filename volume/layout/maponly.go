@@ -12,7 +12,8 @@ import (
 // wantsMapOnly reports whether the snapshot that this checkpoint adds is map-only. A volume with one
 // such snapshot gets no other kind, whichever gateway or command takes the next snapshot.
 func (m *Merge) wantsMapOnly() bool {
-	return m.o.MapOnly || slices.ContainsFunc(m.Top.Snapshots, func(s format.Snapshot) bool { return s.MapOnly && !s.Deleted })
+	isMapOnly := func(s format.Snapshot) bool { return s.MapOnly && !s.Deleted }
+	return !m.o.FullSnapshots || slices.ContainsFunc(m.Top.Snapshots, isMapOnly)
 }
 
 // Map returns the name of the map-only checkpoint that has to be stored before this checkpoint, or
@@ -33,7 +34,7 @@ func (m *Merge) dropFull(s *format.Snapshot) {
 func (m *Merge) dropCheckpoints(s *format.Snapshot, tree []format.Ref) {
 	size := m.old.Bytes()
 	if s.MapOnly {
-		size = (&format.Checkpoint{Version: format.Version2, Pages: tree}).Map().Bytes()
+		size = (&format.Checkpoint{Pages: tree}).Map().Bytes()
 	}
 	m.dropCheckpoint(s.Checkpoint, size)
 	m.dropFull(s)

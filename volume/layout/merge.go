@@ -16,14 +16,13 @@ type Merge struct {
 	PutOff bool               // the caller has left space that it could free to the next checkpoint, which is then made at once
 	Yield  func()             // unless nil, it is called often during long computations
 
-	o       Options
-	version uint32
-	below   int // the percent of live blocks below which a group is merged
-	old     *format.Checkpoint
-	layer   *layer                // what is new
-	rows    map[uint64]segmentRow // its segments
-	author  uint32
-	used    uint64 // blocks of the disk that hold data
+	o      Options
+	below  int // the percent of live blocks below which a group is merged
+	old    *format.Checkpoint
+	layer  *layer                // what is new
+	rows   map[uint64]segmentRow // its segments
+	author uint32
+	used   uint64 // blocks of the disk that hold data
 
 	records  []*format.SnapshotRecord // changes of snapshots that the last checkpoint lacks; deletions are done early
 	reading  map[format.ID]int        // these snapshots stay
@@ -115,19 +114,8 @@ func (l *Layout) startMerge() *Merge {
 	return &Merge{
 		spared: l.spared, below: l.below(), records: slices.Clone(l.records), reading: maps.Clone(l.reading),
 		holds:  l.noting,
-		Before: l.head.Checkpoint, o: l.o, version: l.head.Version, old: l.top, layer: first, rows: rows, unsharing: flatten,
+		Before: l.head.Checkpoint, o: l.o, old: l.top, layer: first, rows: rows, unsharing: flatten,
 	}
-}
-
-// IsLarge reports whether a disk is so large that short checkpoints are worth it: the release before can't read them.
-func IsLarge(size uint64) bool { return size > 1<<40 }
-
-// ShortMerge returns the first short checkpoint, with [Options.Shorten]. It returns nil while one is being made.
-func (l *Layout) ShortMerge() *Merge {
-	if l.merging {
-		return nil
-	}
-	return l.startMerge()
 }
 
 // due reports whether so much is behind the checkpoint that the next one has to be made. That of a large disk is not made for a few blocks.
@@ -190,8 +178,8 @@ const spareTime = 3_600_000
 func (m *Merge) Start(now int64) {
 	size := cmp.Or(m.size, m.old.Size)
 	m.Top = &format.Checkpoint{
-		Version: m.version, Size: size, Time: now, LastSegment: m.layer.last.Number, LastTerm: m.layer.last.Term, Upto: m.layer.upto, LastObject: m.old.LastObject,
-		Short: m.old.Short || m.o.Shorten && IsLarge(size), Keys: cmp.Or(m.keys, m.old.Keys),
+		Size: size, Time: now, LastSegment: m.layer.last.Number, LastTerm: m.layer.last.Term, Upto: m.layer.upto, LastObject: m.old.LastObject,
+		Keys:  cmp.Or(m.keys, m.old.Keys),
 		Pages: make([]format.Ref, format.PagesOf(size)), Objects: slices.Clone(m.old.Objects), Authors: slices.Clone(m.old.Authors),
 	}
 	for i, ref := range m.old.Pages[:min(len(m.old.Pages), len(m.Top.Pages))] {
@@ -364,6 +352,6 @@ func (m *Merge) Place(page uint64, ref format.Ref) { m.Top.Pages[page] = ref }
 // Finished adds an object of pages, which is complete, to the table.
 func (m *Merge) Finished(number uint64, blocks int) {
 	m.Top.Objects = append(m.Top.Objects, format.Object{
-		First: format.PageRef(number, 0), Number: number, Author: m.author, Blocks: uint16(blocks), Alive: uint16(blocks), Version: uint8(m.version),
+		First: format.PageRef(number, 0), Number: number, Author: m.author, Blocks: uint16(blocks), Alive: uint16(blocks), Version: format.Version2,
 	}) // references to pages are higher than all others, and the newest ones the highest
 }

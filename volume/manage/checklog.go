@@ -85,7 +85,7 @@ func checkByOpening(ctx context.Context, c *gateway.Cluster, v *openapi.Volume) 
 
 // mayHaveUnreadStages reports whether a volume's last gateway may have left staged writes that no gateway loads now.
 func mayHaveUnreadStages(v *openapi.Volume) bool {
-	if v.InitialFormat < format.Version3 || len(v.Copies) == 0 {
+	if len(v.Copies) == 0 {
 		return false
 	}
 	r := v.Report

@@ -47,7 +47,7 @@ func TestOpenVolumeFreesSpace(t *testing.T) {
 	wantSpans(t, v, span{20, 0, 16})
 	must(t, v.Close())
 	d.want(20, 0, 16<<20)
-	if r := d.record().Report; r.FormatVersion != format.Version2 {
+	if r := d.record().Report; r.FormatVersion != format.Version3 {
 		t.Errorf("the report is %+v", r)
 	}
 }

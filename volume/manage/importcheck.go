@@ -27,8 +27,6 @@ func (i *importer) mayFill(v *volume.Volume, h rbddiff.Header, disk uint64) erro
 			hint = "to shrink the volume, add --yes; or " + hint
 		}
 		return fault.WithHint(fmt.Errorf("%s is of a disk of %s, and volume %s has %s", i.image.Name, words.ExactSize(int64(i.image.Size)), name, words.ExactSize(int64(disk))), "%s", hint)
-	case h.To != "" && v.Stats().Version < snapshotFormat:
-		return fault.WithHint(fmt.Errorf("volume %s has the format of release 0.2.0, which has no snapshots", name), "run `graven volume upgrade %s`", name)
 	case h.To != "" && snapshots >= volume.MaxSnapshots:
 		return fault.WithHint(fmt.Errorf("volume %s has %d snapshots, which is the maximum", name, snapshots), "delete some with `graven volume snapshot rm`")
 	}

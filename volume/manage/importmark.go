@@ -18,9 +18,7 @@ import (
 	"github.com/gravenio/graven/volume/internal/image"
 )
 
-func canMark(v *volume.Volume) bool {
-	return v.Stats().Version >= snapshotFormat && len(v.Snapshots()) < volume.MaxSnapshots
-}
+func canMark(v *volume.Volume) bool { return len(v.Snapshots()) < volume.MaxSnapshots }
 
 // setMark marks the volume before its disk is changed, unless an earlier import has left a mark. isAtBase says that
 // the disk equals the increment's base. Only then does a rollback to the base undo the import.

@@ -113,7 +113,7 @@ func checked(r *CheckResult) *openapi.JobResult {
 }
 
 func (j *job) upgrade(ctx context.Context) (*openapi.JobResult, error) {
-	r, err := j.UpgradeTo(ctx, j.volume.VolumeID, max(snapshotFormat, int(j.request.FormatVersion)))
+	r, err := j.Upgrade(ctx, j.volume.VolumeID)
 	if err != nil {
 		return nil, err
 	}

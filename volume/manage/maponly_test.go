@@ -11,13 +11,13 @@ import (
 	"github.com/gravenio/graven/volume/manage"
 )
 
-// A gateway with the option takes the first map-only snapshot. A job takes the second, and a clone reads the first.
+// A gateway takes the first map-only snapshot. A job takes the second, and a clone reads the first.
 func TestMapOnlySnapshots(t *testing.T) {
 	t.Parallel()
 	o := small(8 << 20)
 	o.Store = t.TempDir()
 	d := newDisk(t, o)
-	v := d.open(manage.GatewayOptions{MapOnlySnapshots: true})
+	v := d.open(manage.GatewayOptions{})
 	get(v.WriteAt(filled(7, 1<<20), 0))(t)
 	get(d.CreateSnapshot(t.Context(), d.at("a")))(t)
 	must(t, v.Close())

@@ -48,8 +48,10 @@ type GatewayOptions struct {
 	// ReadCacheSize bounds the cache for all its gateways together, from 64 MiB to 1 TiB. The default
 	// is 4 GiB. A gateway that starts with another size empties the cache, and sets its size.
 	ReadCacheSize int64
-	// MapOnlySnapshots makes new snapshots keep only their map, which takes less space. Releases
-	// before 0.9.0 can't open a volume that has such a snapshot.
+	// FullSnapshots makes new snapshots keep a full checkpoint, from which a recovery can start. By default they keep
+	// only their map, which takes less space. It has no effect while the volume has a map-only snapshot.
+	FullSnapshots bool
+	// MapOnlySnapshots asks for the default, and overrides FullSnapshots.
 	MapOnlySnapshots bool
 	// PageCache makes the first read of a block on this host fill the page cache. Otherwise only a
 	// read that is repeated within a minute does.
@@ -136,8 +138,9 @@ func (m *Manager) start(ctx context.Context, name string, o GatewayOptions, fenc
 	}
 	return m.begin().Start(ctx, name, gateway.ServerOptions{
 		Socket: o.Socket, SocketUser: o.SocketUser, Migration: migration, Takeover: o.Takeover, Attached: o.Attached, Monitor: monitor,
-		ReadCache: o.ReadCache, ReadCacheSize: size, MapOnlySnapshots: o.MapOnlySnapshots, PageCache: o.PageCache, NoStaging: o.NoStaging,
-		Program: fenced != nil, Fenced: fenced, TakeJobs: m.takeServedJobs, JobKinds: servedKinds(),
+		ReadCache: o.ReadCache, ReadCacheSize: size, PageCache: o.PageCache, NoStaging: o.NoStaging,
+		FullSnapshots: o.FullSnapshots && !o.MapOnlySnapshots,
+		Program:       fenced != nil, Fenced: fenced, TakeJobs: m.takeServedJobs, JobKinds: servedKinds(),
 		MemoryBudget: uint64(o.MemoryBudget), FreezeSocket: o.FreezeSocket,
 	})
 }

@@ -23,7 +23,6 @@ type SnapshotResult struct {
 }
 
 // CreateSnapshot takes a crash-consistent snapshot, with every write that has been acknowledged.
-// It first upgrades an idle volume that has the format of release 0.2.0.
 func (m *Manager) CreateSnapshot(ctx context.Context, name SnapshotName) (_ *SnapshotResult, err error) {
 	defer classify(ctx, &err)
 	if err := name.checkNew(); err != nil {
@@ -73,7 +72,6 @@ func (c *target) snapshotIdle(
 	ctx context.Context, id format.ID, name string, inTime func() error,
 ) (openapi.Snapshot, error) {
 	var made volume.SnapshotInfo
-	c.upgrades = true
 	err := c.open(ctx, "", func(v *volume.Volume) (err error) {
 		if u := gateway.UnfinishedImport(v); u != nil {
 			return gateway.RefuseUnfinished(c.volume.Name, u)
@@ -218,7 +216,7 @@ func (c *target) listedSnapshot(ctx context.Context, name string) (*openapi.Snap
 // explain adds what to do to the error of a change of a snapshot.
 func (c *target) explain(err error, name string) error {
 	v := c.volume.Name
-	old := c.volume.Report != nil && c.volume.Report.FormatVersion > 0 && c.volume.Report.FormatVersion < snapshotFormat
+	old := c.volume.Report != nil && c.volume.Report.FormatVersion == 1
 	switch {
 	case errors.Is(err, volume.ErrNoSnapshot):
 		return fault.WithHint(fault.Mark(fmt.Errorf("volume %s has no snapshot %s", v, name), ErrNotFound), "`graven volume snapshot ls %s` lists them", v)
@@ -229,7 +227,7 @@ func (c *target) explain(err error, name string) error {
 	case openapi.IsProblem(err, openapi.ProblemGatewaySilent):
 		return fault.WithHint(err, "if its gateway, or the API server that the gateway uses, is older than 0.4.0, upgrade and restart it; if the gateway has crashed, repeat the command when its lease has expired")
 	case old && (openapi.IsProblem(err, openapi.ProblemConflict) || errors.Is(err, volume.ErrSnapshots)):
-		return fault.WithHint(err, "the volume has the format of release 0.2.0: stop its gateway, run `graven volume upgrade %s`, and start it again", v)
+		return fault.WithHint(err, "the volume has format 1: upgrade its gateway, and restart it")
 	case c.volume.SnapshotCount >= volume.MaxSnapshots && (openapi.IsProblem(err, openapi.ProblemConflict) || errors.Is(err, volume.ErrSnapshots)):
 		return fault.WithHint(err, "delete some first: `graven volume snapshot ls %s` lists them, and `graven volume snapshot rm` takes several", v)
 	}

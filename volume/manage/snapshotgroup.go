@@ -96,7 +96,6 @@ func withIdleOpen(ctx context.Context, group []*groupMember, f func() error) err
 	if c.volume.State == openapi.VolumeServed {
 		return withIdleOpen(ctx, group[1:], f)
 	}
-	c.upgrades = true
 	return c.open(ctx, "", func(v *volume.Volume) error {
 		if u := gateway.UnfinishedImport(v); u != nil {
 			return gateway.RefuseUnfinished(c.volume.Name, u)

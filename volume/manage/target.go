@@ -8,7 +8,6 @@ import (
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume"
-	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/internal/feedback"
 	"github.com/gravenio/graven/volume/internal/gateway"
 )
@@ -21,9 +20,6 @@ const freeTime = time.Second
 // snapshots, so no gateway will free the rest.
 const emptiedTime = 10 * time.Minute
 
-// snapshotFormat is the first format with snapshots.
-const snapshotFormat = format.Version2
-
 // target is the volume of an operation, which opens the volume if no gateway serves it.
 type target struct {
 	*gateway.Cluster
@@ -31,7 +27,6 @@ type target struct {
 
 	// These say how the volume is opened.
 	rewrites  bool          // to change the disk's contents
-	upgrades  bool          // with snapshotFormat at least
 	needsKeys bool          // to read or write blocks
 	frees     time.Duration // garbage is collected for this time after a change, beyond freeTime
 }
@@ -55,14 +50,11 @@ func (c *target) open(ctx context.Context, rolledBackTo string, change func(*vol
 }
 
 func (c *target) openGateway(ctx context.Context, rolledBackTo string, change func(*gateway.Gateway) error) error {
-	o := gateway.Options{Mode: gateway.Command, Upgrade: c.upgrades, NeedsKeys: c.needsKeys}
+	o := gateway.Options{Mode: gateway.Command, NeedsKeys: c.needsKeys}
 	if c.rewrites {
 		o.Mode = gateway.Rewrite
 	}
 	return c.Use(ctx, c.volume.VolumeID, o, func(g *gateway.Gateway) error {
-		if c.upgrades && hasOldFormat(&g.Record) {
-			c.Feedback.Infof("Volume %s now has the format that snapshots need. Releases before 0.3.0 can't serve it any more.", g.Record.Name)
-		}
 		stop := wait.Background(ctx, g.Reporter.Run) // objects that a long import overwrites are deleted after its reports
 		err := change(g)
 		stop()
@@ -80,14 +72,6 @@ func (c *target) openGateway(ctx context.Context, rolledBackTo string, change fu
 		}
 		return errors.Join(err, g.Close(context.WithoutCancel(ctx)))
 	})
-}
-
-// hasOldFormat reports whether a volume's record says that it has the format of an older release. Gateways of that release report no format.
-func hasOldFormat(v *openapi.Volume) bool {
-	if v.Report == nil {
-		return v.InitialFormat < snapshotFormat
-	}
-	return v.Report.FormatVersion < snapshotFormat
 }
 
 // pollTime is the pause between two requests for the record of a volume that an operation waits for.

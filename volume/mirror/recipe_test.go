@@ -16,7 +16,7 @@ func TestPutByRecipe(t *testing.T) {
 	var behind error
 	n, b := c.object(1, format.MaxBlocks)
 	front := format.FrontSize(format.Version2, format.KindSegment, format.MaxBlocks)
-	recipe := format.EncodeRecipe(b, format.Version2, []format.Source{{LSN: 64, Blocks: format.MaxBlocks}})
+	recipe := format.EncodeRecipe(b, []format.Source{{LSN: 64, Blocks: format.MaxBlocks}})
 	c.hosts[0].stop()
 	c.hosts[0].options.Log = func(context.Context, copies.LogPart) (func(p []byte, lsn uint64, off int) error, error) {
 		return func(p []byte, _ uint64, off int) error { copy(p, b[front+off:]); return nil }, behind

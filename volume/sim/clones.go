@@ -73,7 +73,7 @@ func (w *world) useClone(v *gateway, want []byte) error {
 func (w *world) openClone(ctx context.Context, c *clone, from *volume.Origin) (*gateway, error) {
 	s := w.openLog(c.id, c.log)
 	o := w.options(s, s.epoch)
-	o.ID, o.Version, o.Origin = c.id, max(w.version, format.Version2), from
+	o.ID, o.Origin = c.id, from
 	o.Encryption = w.encryption(c.id)
 	return w.openVolume(ctx, s, o, false)
 }

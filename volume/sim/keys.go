@@ -59,7 +59,7 @@ func (w *world) encryption(id format.ID) volume.Encryption {
 // encrypt gives the world's disk a key. The log's history then takes all data for ciphertext, so a write that is not
 // encrypted makes it differ from the disk.
 func (w *world) encrypt() {
-	w.encrypted, w.version = true, max(w.version, format.Version2)
+	w.encrypted = true
 	w.log.cipher = xts.New((*[datakeys.Size]byte)(w.dataKeys(w.id)))
 }
 

@@ -81,7 +81,7 @@ func awaitWrites(context.Context, int, *volume.DamagedError) (giveUp bool, _ err
 // crashWithRottenStage kills the resting gateway in a stream of writes, damages a stage in one copy, and reads the
 // disk. Chance rarely gets there: a stage is short-lived, and needs copies without trouble.
 func (w *world) crashWithRottenStage() string {
-	if !w.spread || w.version != format.Version3 {
+	if !w.spread || !w.staging {
 		return ""
 	}
 	g := w.old[len(w.old)-1]

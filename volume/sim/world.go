@@ -70,8 +70,8 @@ type world struct {
 	place  format.ID // of the store
 	old    []*gateway
 
-	version    uint32 // of the disk when it was new
-	mapOnly    bool   // every second gateway takes map-only snapshots
+	staging    bool   // large writes are staged
+	fullEvery  uint64 // every so many gateways take full snapshots; 0 for none
 	encrypted  bool
 	compresses bool   // three of four gateways compress, and the others expand
 	resting    bool   // the lives are over
@@ -105,8 +105,9 @@ func (w *world) options(l volume.Log, epoch uint64) volume.Options {
 		ID: w.id, Size: w.disk, Log: l, Term: format.Term{Epoch: epoch, Nonce: epoch * 31}, Ring: w.ring, StoreID: w.place,
 		Logger: slog.New(slog.DiscardHandler), PackAfter: w.packAfter, AbsentAfter: 10 * time.Second,
 		MissingWrites: awaitWrites,
-		SegmentBlocks: w.segment, CheckpointSegments: w.checkpoint, Version: w.version, Reports: true, MapOnlySnapshots: w.mapOnly && epoch%2 == 0,
-		Encryption: w.encryption(w.id), Compress: w.compress(epoch), CompressAfter: w.coldAfter(),
+		SegmentBlocks: w.segment, CheckpointSegments: w.checkpoint, NoStaging: !w.staging, Reports: true,
+		FullSnapshots: w.fullEvery > 0 && epoch%w.fullEvery == w.fullEvery-1,
+		Encryption:    w.encryption(w.id), Compress: w.compress(epoch), CompressAfter: w.coldAfter(),
 	}
 }
 
@@ -161,7 +162,8 @@ func run(seed uint64, s scale) string {
 	c := newChance(seed)
 	w := &world{
 		chance: c, scale: s, store: newBucket(c),
-		ledger: newLedger(s.disk), id: format.ID{1}, place: format.ID{2}, version: uint32(1 + c.n(3)), mapOnly: seed%3 == 0, calm: func() {},
+		ledger: newLedger(s.disk), id: format.ID{1}, place: format.ID{2}, staging: c.n(3) == 2, fullEvery: seed % 3,
+		calm: func() {},
 	}
 	w.compresses = seed%7 < 4
 	if w.log = w.newLog(); seed%5 < 2 {
@@ -172,7 +174,7 @@ func run(seed uint64, s scale) string {
 		c.partBytes = s.partBytes
 		defer c.close()
 		stop, stopped := make(chan struct{}), make(chan struct{})
-		w.version, w.store, w.calm = uint32(format.Version2+seed%2), c, sync.OnceFunc(func() {
+		w.staging, w.store, w.calm = seed%2 == 1, c, sync.OnceFunc(func() {
 			close(stop)
 			<-stopped
 			c.calm()
@@ -227,7 +229,6 @@ func (w *world) live() string {
 		w.damageCheckpoint()
 	}
 	o := w.options(s, s.epoch)
-	o.Upgrade = w.oneIn(6)
 	g, err := w.openVolume(context.Background(), s, o, false)
 	if err != nil {
 		return "open violated: " + err.Error()
@@ -398,7 +399,7 @@ func (w *world) request(v *volume.Volume) {
 			cancel()
 		}()
 	}
-	if w.version == format.Version3 && w.oneIn(30) {
+	if w.staging && w.oneIn(30) {
 		w.burst(v)
 		return
 	}

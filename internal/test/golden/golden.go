@@ -28,6 +28,18 @@ func Check(tb testing.TB, name string, got []byte) []byte {
 	if *update {
 		write(tb, path, got)
 	}
+	want := Read(tb, name)
+	if at := differ(got, want); at >= 0 {
+		tb.Errorf("%s: %d bytes were encoded, the file has %d; they differ from byte %d on. Encoded:\n%sFile:\n%s",
+			path, len(got), len(want), at, dump(around(got, at)), dump(around(want, at)))
+	}
+	return want
+}
+
+// Read returns the bytes of testdata/name.golden. It is for a format that is read, and no longer written.
+func Read(tb testing.TB, name string) []byte {
+	tb.Helper()
+	path := filepath.Join("testdata", name+".golden")
 	text, err := os.ReadFile(path)
 	if err != nil {
 		tb.Fatalf("%v; to create the file of a new format, run the test with -update", err)
@@ -35,10 +47,6 @@ func Check(tb testing.TB, name string, got []byte) []byte {
 	want, err := parse(string(text))
 	if err != nil {
 		tb.Fatalf("%s: %v", path, err)
-	}
-	if at := differ(got, want); at >= 0 {
-		tb.Errorf("%s: %d bytes were encoded, the file has %d; they differ from byte %d on. Encoded:\n%sFile:\n%s",
-			path, len(got), len(want), at, dump(around(got, at)), dump(around(want, at)))
 	}
 	return want
 }

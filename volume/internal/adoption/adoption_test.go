@@ -68,7 +68,7 @@ func (s *shelf) segment(volume byte, number, epoch uint64) {
 func (s *shelf) checkpoint(volume byte, number, epoch uint64, kinds string, author byte, clones ...byte) {
 	n := nameOf(volume, format.KindCheckpoint, number, epoch)
 	top := format.Checkpoint{
-		Version: format.Version2, Size: number << 20, Pages: make([]format.Ref, format.PagesOf(number<<20)), LastSegment: 1, Shares: author != volume,
+		Size: number << 20, Pages: make([]format.Ref, format.PagesOf(number<<20)), LastSegment: 1, Shares: author != volume,
 		Authors: []format.Author{{Volume: idOf(author), Term: format.Term{Epoch: 1}}},
 		Objects: []format.Object{{First: format.SegmentRef(1, 0), Number: 1, Blocks: 1, Version: format.Version2}},
 	}
@@ -180,7 +180,7 @@ func TestPlan(t *testing.T) {
 
 // snapshotMap stores one copy of a map-only checkpoint with the number 3.
 func (s *shelf) snapshotMap(kind format.Kind) {
-	top := format.Checkpoint{Version: format.Version2, Size: 1 << 20, Pages: make([]format.Ref, 1)}
+	top := format.Checkpoint{Size: 1 << 20, Pages: make([]format.Ref, 1)}
 	s.put(nameOf(1, kind, 3, 2).String(), top.Map().Encode(format.Trailer{Name: nameOf(1, format.KindCheckpoint, 3, 2)}))
 }
 
@@ -216,7 +216,7 @@ func TestSnapshotThatMayBeCompressed(t *testing.T) {
 		s.segment(1, 1, 1)
 		old, now := nameOf(1, format.KindCheckpoint, 2, 2), nameOf(1, format.KindCheckpoint, 3, 2)
 		top := format.Checkpoint{
-			Version: format.Version2, Size: 1 << 20, Pages: make([]format.Ref, 1), LastSegment: 1,
+			Size: 1 << 20, Pages: make([]format.Ref, 1), LastSegment: 1,
 			Authors: []format.Author{{Volume: idOf(1), Term: format.Term{Epoch: 1}}},
 			Objects: []format.Object{{First: format.SegmentRef(1, 0), Number: 1, Blocks: 1, Version: format.Version2}},
 			Snapshots: []format.Snapshot{

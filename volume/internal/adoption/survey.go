@@ -190,7 +190,7 @@ func (h *holding) checkpoint(ctx context.Context, n format.Name) (top *format.Ch
 
 // compare notes what a checkpoint says, and which of its objects are missing.
 func (h *holding) compare(v *Volume, top *format.Checkpoint) {
-	v.Size, v.Time, v.version = int64(top.Size), time.UnixMilli(top.Time).UTC(), max(v.version, top.Version)
+	v.Size, v.Time, v.version = int64(top.Size), time.UnixMilli(top.Time).UTC(), max(v.version, format.Version2)
 	if top.Keys != nil {
 		v.keys = new(openapi.WrappedKeys(top.Keys.WrappedKeys))
 	}

@@ -41,9 +41,7 @@ type Options struct {
 	Mode   Mode
 	Writer string // the writer's name in the mode Background
 
-	Upgrade bool // gives a volume of format 1 the format 2
-	Shorten bool // gives a large volume short checkpoints
-	Staged  bool // with Shorten: gives the volume format 3, if the cluster allows that
+	Locked bool // a job has locked the volume, so a Command does not yield to a gateway
 
 	// NeedsKeys makes the open of an encrypted volume fail without its keys, before the operation changes anything.
 	NeedsKeys bool

@@ -85,11 +85,11 @@ func (g *Gateway) openRequest() (writer string, r replog.OpenRequest) {
 		}
 		return g.o.Writer, r
 	default:
-		if g.Owner != nil && g.o.Mode == Command && !g.o.Shorten { // an upgrade has locked the volume
+		if g.Owner != nil && g.o.Mode == Command && !g.o.Locked {
 			writer = g.yield(&r)
 			return writer, r
 		}
-		r.KeepsClones, r.Rewrites, r.Upgrades = true, g.o.Mode == Rewrite, g.o.Staged
+		r.KeepsClones, r.Rewrites = true, g.o.Mode == Rewrite
 		return apicall.CommandWriter, r
 	}
 }

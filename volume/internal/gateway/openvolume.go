@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"sync/atomic"
-	"time"
 
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/replog"
@@ -47,15 +46,13 @@ func (g *Gateway) openVolume(ctx context.Context) error {
 	if own := g.own(); own != nil {
 		g.origins.start(g, own, g.who)
 	}
-	if err := g.rereadFormat(ctx); err != nil && g.o.Staged { // a gateway that serves learns the format at its next open
-		return fmt.Errorf("read the format of volume %s: %w", g.Record.Name, err)
-	}
 	o := volume.Options{
-		Version: uint32(max(1, g.Record.InitialFormat)), ID: id, Size: uint64(g.Record.SizeBytes), Log: volume.LogOf(g.writer), Ring: grant.Capacity,
+		ID: id, Size: uint64(g.Record.SizeBytes), Log: volume.LogOf(g.writer), Ring: grant.Capacity,
 		Term:  format.Term{Epoch: grant.Term.Epoch, Nonce: grant.Term.Nonce},
-		Store: g.volumeStore(), Logger: g.Logger, Reports: true, Upgrade: g.o.Upgrade, Shorten: g.o.Shorten, CollectRate: int(g.CollectRate), Memory: g.memory,
-		MapOnlySnapshots: g.o.Mode == serve && g.o.server.o.MapOnlySnapshots, PageCache: g.o.Mode == serve && g.o.server.o.PageCache,
-		NoStaging: g.o.Mode == serve && g.o.server.o.NoStaging,
+		Store: g.volumeStore(), Logger: g.Logger, Reports: true, CollectRate: int(g.CollectRate), Memory: g.memory,
+		FullSnapshots: g.o.Mode == serve && g.o.server.o.FullSnapshots,
+		PageCache:     g.o.Mode == serve && g.o.server.o.PageCache,
+		NoStaging:     g.o.Mode == serve && g.o.server.o.NoStaging,
 		Progress: func(done, of int) {
 			text := fmt.Sprintf("opening volume %s: %d of %d objects read", g.Record.Name, done, of)
 			read.Store(&feedback.Progress{Text: text, Done: int64(done), Left: int64(of - done)})
@@ -99,20 +96,6 @@ func (g *Gateway) openVolume(ctx context.Context) error {
 		return &v, err
 	}, vol.Reported)
 	return nil
-}
-
-// rereadFormat finds out whether the open of the log has raised the volume's format.
-func (g *Gateway) rereadFormat(ctx context.Context) error {
-	if g.Record.InitialFormat >= format.Version3 || len(g.Record.Copies) == 0 || g.o.Mode != serve && !g.o.Staged {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
-	defer cancel()
-	now, err := g.Find(ctx, g.Record.VolumeID)
-	if err == nil {
-		g.Record.InitialFormat = now.InitialFormat
-	}
-	return err
 }
 
 // observe is called after each request. Only small requests of guests say whether a rebuild delays them.

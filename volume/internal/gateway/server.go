@@ -29,9 +29,9 @@ type ServerOptions struct {
 	ReadCache     string // the folder of the host's read cache; "" for none
 	ReadCacheSize int64
 
-	MapOnlySnapshots bool // see volume.Options
-	PageCache        bool // the same
-	NoStaging        bool // the same
+	FullSnapshots bool // see volume.Options
+	PageCache     bool // the same
+	NoStaging     bool // the same
 
 	// FreezeSocket is that of the host's freezer, or "".
 	FreezeSocket string

@@ -57,7 +57,7 @@ func nameOf(kind format.Kind, number uint64) format.Name {
 func snapshotAt(number uint64) *memory {
 	m := &memory{objects: map[string][]byte{}}
 	top := format.Checkpoint{
-		Version: format.Version2, Size: format.BlockSize, Pages: []format.Ref{format.PageRef(number, 0)}, Authors: []format.Author{{}},
+		Size: format.BlockSize, Pages: []format.Ref{format.PageRef(number, 0)}, Authors: []format.Author{{}},
 		Snapshots: []format.Snapshot{{Name: "s", At: 1, Size: format.BlockSize, Checkpoint: format.Number{Number: number}, LastSegment: number, LastObject: number}},
 	}
 	for _, kind := range []format.Kind{format.KindSegment, format.KindPages} {

@@ -86,7 +86,8 @@ it here, if the other host has no gateway and the volume is not pinned there.`,
 	f.Var(&fl.copyRate, "copy-rate", "how fast an incomplete copy on a daemon's disk is filled, in bytes a second")
 	f.StringVar(&fl.readCache, "read-cache", "", "`FOLDER` in which this host's gateways cache the blocks that they read from other hosts or from S3, such as /var/cache/graven (default: no cache)")
 	f.Var(&fl.readCacheSize, "read-cache-size", "size of the read cache for all its gateways together, 64MiB to 1TiB; 0 for no cache")
-	f.BoolVar(&fl.mapOnly, "map-only-snapshots", false, "make new snapshots keep only their map, which takes less space; this restricts downgrades, so upgrade all hosts first")
+	f.BoolVar(&fl.mapOnly, "map-only-snapshots", true,
+		"make new snapshots keep only their map, which takes less space than a full checkpoint")
 	ui.PageCacheFlag(f, &fl.pageCache)
 	ui.NoStagingFlag(f, &fl.noStaging)
 	f.StringVar(&fl.freezeSocket, "freeze-socket", freeze.DefaultSocket,
@@ -152,7 +153,8 @@ func (fl *serveFlags) serve(ctx context.Context, a *ui.App, name string) error {
 	defer func() { stopMetrics() }()
 	return m.Serve(ctx, name, manage.GatewayOptions{
 		Socket: fl.socket, SocketUser: fl.socketUser, MigrationListen: fl.migration.String(), Takeover: fl.takeover, Attached: fl.flusher,
-		ReadCache: fl.readCache, ReadCacheSize: int64(fl.readCacheSize), MapOnlySnapshots: fl.mapOnly, PageCache: fl.pageCache, NoStaging: fl.noStaging, Monitor: current.monitor,
+		ReadCache: fl.readCache, ReadCacheSize: int64(fl.readCacheSize), FullSnapshots: !fl.mapOnly,
+		PageCache: fl.pageCache, NoStaging: fl.noStaging, Monitor: current.monitor,
 		MemoryBudget: int64(fl.memory), FreezeSocket: fl.freezeSocket,
 	}, func(s manage.Served) error {
 		switch stop, err := a.ServeMetrics(fl.metrics, &current); {

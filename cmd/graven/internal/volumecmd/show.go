@@ -132,7 +132,7 @@ func volumeDetails(t *ui.Table, v *openapi.Volume) {
 			t.Row("copying's error", r.CopyError)
 		}
 		if r.FormatVersion == format.Version1 {
-			t.Row("format", fmt.Sprintf("1; `graven volume upgrade %s` lets all unused space be freed", v.Name))
+			t.Row("format", "1, until its next open")
 		}
 		if r.WaitsFor != "" && v.State == openapi.VolumeServed {
 			t.Row("writes wait for", r.WaitsFor)

@@ -36,8 +36,7 @@ together. A job takes them. Writes to these volumes pause meanwhile, for at most
 
 A volume that no gateway serves is opened for this, so its store must be
 reachable from this host. The command then waits until the store has the
-snapshot, for up to half a minute. If the volume has format 1, it is upgraded
-first, as by ` + "`graven volume upgrade`.",
+snapshot, for up to half a minute.`,
 		Example: `  graven volume snapshot create v1@monday
   graven volume snapshot create v1@$(date +%FT%H:%M)
   graven volume snapshot create data@monday wal@monday`,

@@ -15,20 +15,14 @@ func newUpgrade(a *ui.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "upgrade NAME",
 		Short: "Upgrade a volume to a newer format",
-		Long: `Give a volume a newer stored format. No data is moved, and the upgrade takes a
-moment. In format 2, garbage collection also merges partly used objects, and a
-disk of more than 1 TiB has short checkpoints. In format 3, large writes also go
-straight to the store disks. The upgrade can't be undone;
-docs/reference/releases.md says which release serves which format.
-
-Stop the volume's gateway first, and start it again afterwards. Guests wait
-meanwhile.`,
-		Example: `  graven volume upgrade v1
-  graven volume upgrade v1 --format 3`,
-		Args: ui.Exactly("NAME"),
+		Long: `Open a volume that no gateway serves, which gives it the newest stored format.
+Every open does that, so you need this command only for a volume that stays
+idle. No data is moved, and the upgrade takes a moment.`,
+		Example: `  graven volume upgrade v1`,
+		Args:    ui.Exactly("NAME"),
 	}
 	transport.Register(cmd.Flags(), verbs.Auto)
-	version := cmd.Flags().Int32("format", 2, "`FORMAT` that the volume gets at least: 2, or 3 for a volume on store disks")
+	version := cmd.Flags().Int32("format", 2, "`FORMAT` that the volume gets at least: 2 or 3")
 	var job jobFlags
 	job.register(cmd.Flags())
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -36,10 +30,7 @@ meanwhile.`,
 			return err
 		}
 		if job.noWait {
-			request := openapi.JobRequest{Kind: openapi.JobUpgrade, Volume: args[0]}
-			if *version != 2 { // older servers refuse the member
-				request.FormatVersion = *version
-			}
+			request := openapi.JobRequest{Kind: openapi.JobUpgrade, Volume: args[0], FormatVersion: *version}
 			return job.leave(cmd.Context(), a, request)
 		}
 		m, err := a.Volumes(transport)
@@ -50,7 +41,6 @@ meanwhile.`,
 		if err != nil {
 			return err
 		}
-		ui.Note(a.Err, "Start the volume's gateway again.")
 		return a.ShowValue(map[string]any{"volume": r.Volume, "format_version": r.FormatVersion, "short_checkpoints": r.ShortCheckpoints}, func(t *ui.Table) {
 			t.Row("volume", r.Volume)
 			t.Row("format", r.FormatVersion)
