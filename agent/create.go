@@ -117,8 +117,7 @@ func (n *newReplicas) run(ctx context.Context) error {
 	}
 }
 
-// progress returns the reports about replicas that are being created. Older servers, which refuse such
-// reports, never request new replicas.
+// progress returns the reports about replicas that are being created.
 func (n *newReplicas) progress() []openapi.ReplicaSummary {
 	var out []openapi.ReplicaSummary
 	for _, spec := range n.list() {

@@ -2,7 +2,6 @@ package agent
 
 import (
 	"context"
-	"slices"
 	"testing"
 
 	"github.com/google/uuid"
@@ -65,8 +64,7 @@ func TestReplicaIsCreatedBeforeItIsNeeded(t *testing.T) {
 	write(t, a.Addr(), hello(t, c.open(log), 0), nil).commit("one")
 }
 
-// The control plane hears how much is still to be written, unless it is of a release that
-// refuses such a report.
+// The control plane hears how much is still to be written.
 func TestProgressOfACreation(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
@@ -80,12 +78,6 @@ func TestProgressOfACreation(t *testing.T) {
 	await.Until(t, "the progress is shown", func() bool {
 		r := c.replica(log).Reported
 		return r != nil && r.UnwrittenBytes > 0 && r.UnwrittenBytes <= r.Bytes
-	})
-	unwritten := func(r openapi.ReplicaSummary) bool { return r.UnwrittenBytes > 0 }
-	c.gate.shut.Store(true)
-	defer c.gate.shut.Store(false)
-	await.Until(t, "no progress is reported after a heartbeat has failed", func() bool {
-		return !slices.ContainsFunc(a.heartbeat().Replicas, unwritten)
 	})
 }
 

@@ -102,7 +102,7 @@ var proofPattern = regexp.MustCompile(`^[0-9a-f]{64}$`)
 // watermark with etcd. The answer to a heartbeat may come from a server that lags.
 func (m *watermarks) take(told openapi.EtcdMark, registered bool) (keep bool) {
 	if told.Revision < 1 {
-		return false // the server sends none: it is an old version, or has not read etcd yet
+		return false // the server has not read etcd yet
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -35,7 +35,7 @@ type lease struct {
 	pause    *backoff.ExponentialBackOff
 	asked    bool // a registration was sent; it may have succeeded without an answer
 	serving  bool // registered once
-	hostless bool // the daemon has been registered without the label host, by an older agent, and keeps that
+	hostless bool // the daemon's record has no label host, and keeps that
 	silent   bool // it has been logged that the control plane doesn't answer
 	reported reportedInventory
 }
@@ -125,7 +125,7 @@ func (l *lease) tryRegister(ctx context.Context) (*openapi.Registration, error) 
 	}
 	l.asked = true
 	r, err := ask(ctx, registerTimeout, func(ctx context.Context) (*openapi.RegisterDaemonResponse, error) {
-		return l.api.API().RegisterDaemonWithResponse(optional(ctx), l.a.id, body)
+		return l.api.API().RegisterDaemonWithResponse(ctx, l.a.id, body)
 	})
 	if err != nil {
 		return nil, fmt.Errorf("register: %w", err)
@@ -137,9 +137,9 @@ func (l *lease) tryRegister(ctx context.Context) (*openapi.Registration, error) 
 	return r.JSON200, nil
 }
 
-// keepDomain leaves the label host out if it was not set, and an agent of release 0.1.0 has registered the daemon without it: each
-// such daemon is a failure domain. With the machine's name, those on one machine, or on machines that are all called alike, would
-// become a single one, and logs could not replace their replicas any more.
+// keepDomain leaves the label host out if it was not set, and the daemon's stored record lacks it, as records of 0.1.0
+// do. Each such daemon is a failure domain. With the machine's name, those on one machine, or on machines that are all
+// called alike, would become a single one, and logs could not replace their replicas any more.
 func (l *lease) keepDomain(ctx context.Context, body *openapi.RegisterRequest) error {
 	if !l.a.opts.hostAssumed {
 		return nil
@@ -252,7 +252,6 @@ func (l *lease) heartbeat(ctx context.Context) error {
 	r, err := l.post(ctx, body, l.every)
 	if err != nil {
 		l.reported.doubt()
-		l.a.wanted.want(nil) // the next answer may be an older server's
 		return err
 	}
 	l.a.metrics.renewals.Inc()
@@ -282,7 +281,7 @@ func (l *lease) heartbeat(ctx context.Context) error {
 
 func (l *lease) post(ctx context.Context, body openapi.HeartbeatRequest, timeout time.Duration) (*openapi.HeartbeatAnswer, error) {
 	r, err := ask(ctx, timeout, func(ctx context.Context) (*openapi.HeartbeatDaemonResponse, error) {
-		return l.api.API().HeartbeatDaemonWithResponse(optional(ctx), l.a.id, body)
+		return l.api.API().HeartbeatDaemonWithResponse(ctx, l.a.id, body)
 	})
 	if err != nil {
 		return nil, fmt.Errorf("heartbeat: %w", err)
@@ -332,9 +331,4 @@ func sleepAtLeast(ctx context.Context, least, d time.Duration, news wait.Signal)
 		return err
 	}
 	return news.Sleep(ctx, time.Until(end))
-}
-
-// optional names the members of registrations and heartbeats that older servers refuse.
-func optional(ctx context.Context) context.Context {
-	return apiclient.Optional(ctx, "connected", "etcd_mark.roster_proof")
 }

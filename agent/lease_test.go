@@ -376,7 +376,7 @@ func TestUnknownReplicaIsQuarantined(t *testing.T) {
 	}
 }
 
-// A daemon that an older agent has registered without the label host keeps its failure domain. A new one takes the machine's name.
+// A daemon whose stored record lacks the label host keeps its failure domain. A new one takes the machine's name.
 func TestFailureDomainSurvivesAnUpgrade(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)

@@ -88,8 +88,8 @@ type Options struct {
 
 	// Thin makes a pool in a file thin, permanently: a replica takes its space when its log is
 	// opened, and gives it back a minute after the log is closed. PoolSize then limits the
-	// space in use, not the sum of the logs' capacities. Releases before 0.9.0 refuse such a
-	// pool. A pool that can't have holes stays as it is, which is logged.
+	// space in use, not the sum of the logs' capacities. A pool that can't have holes stays as it
+	// is, which is logged.
 	Thin bool
 
 	// Listen is the address to serve writers on, host:port; 127.0.0.1:0 by default. Port 0

@@ -196,7 +196,7 @@ func daemonID(o *Options, pool *pmemlog.Pool) (string, error) {
 	case o.ID == "" || o.ID == bound:
 		return bound, nil
 	case bound != "" && bound == asNumber(o.ID):
-		o.Logger.Warn("the pool has the ID under which release 0.1.0 has registered this daemon, which read it as a number; write that ID",
+		o.Logger.Warn("the pool has stored the configured ID as a number; write that ID",
 			"configured", o.ID, "id", bound)
 		return bound, nil
 	case bound != "":
@@ -208,7 +208,7 @@ func daemonID(o *Options, pool *pmemlog.Pool) (string, error) {
 // yamlFloat is how YAML writes a number that is no integer; read-only.
 var yamlFloat = regexp.MustCompile(`^(\.[0-9]+|[0-9]+(\.[0-9]*)?)([eE][-+]?[0-9]+)?$`)
 
-// asNumber returns an ID as release 0.1.0 read it in a config file: without quotes, 007 is 7, and 1.10 is 1.1.
+// asNumber returns an ID as pools of 0.1.0 have stored it from a config file: 007 is 7, and 1.10 is 1.1.
 func asNumber(id string) string {
 	text := strings.ReplaceAll(id, "_", "")
 	if n, err := strconv.ParseInt(text, 0, 64); err == nil {

@@ -341,7 +341,7 @@ func TestMetricsAndHealth(t *testing.T) {
 	}
 }
 
-// An older release read an ID without quotes in a config file as a number. The pool knows which ID that was.
+// A pool may have stored an ID without quotes in a config file as a number.
 func TestIDThatWasReadAsANumber(t *testing.T) {
 	t.Parallel()
 	for written, was := range map[string]string{

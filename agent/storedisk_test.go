@@ -30,7 +30,6 @@ type desk struct {
 	inDir   map[string]openapi.ReportStoreRequest // the last report about each folder
 	reports int
 	tasks   openapi.StoreTasks
-	old     bool // the server does not know the path
 }
 
 func newDesk(c *cluster) *desk {
@@ -47,12 +46,6 @@ func (d *desk) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	defer d.mu.Unlock()
 	d.reports++
 	w.Header().Set("Content-Type", "application/json")
-	if d.old {
-		w.Header().Set("Content-Type", "application/problem+json")
-		w.WriteHeader(http.StatusNotFound)
-		_ = json.NewEncoder(w).Encode(openapi.Problem{Type: openapi.ProblemNotFound, Title: "not found", Status: http.StatusNotFound})
-		return
-	}
 	var body openapi.ReportStoreRequest
 	if err := json.NewDecoder(r.Body).Decode(&body); err != nil {
 		w.WriteHeader(http.StatusBadRequest)
@@ -247,23 +240,6 @@ func TestWrongStoreOptions(t *testing.T) {
 			t.Errorf("%s: %v", what, err)
 		}
 	}
-}
-
-// A server of an older release knows no store disks. The agent tries again when it has news.
-func TestOldServerKnowsNoStores(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t)
-	desk, o := newDesk(c), c.options("d1")
-	desk.old = true
-	withDisk(t, &o)
-	a := start(t, o)
-	await.Until(t, "a report is refused", func() bool { desk.mu.Lock(); defer desk.mu.Unlock(); return desk.reports > 0 })
-	c.untilState(a.ID(), openapi.DaemonUp)
-	desk.mu.Lock()
-	desk.old = false
-	desk.mu.Unlock()
-	a.store.all[0].news.Notify()
-	desk.until(t, "a disk", works)
 }
 
 // The agent tends one volume at a time, and those that fail again.

@@ -21,13 +21,8 @@ type storeDisks struct {
 	a       *Agent
 	all     []*storeDisk
 	known   *knownDisks
-	address string // at which gateways reach them
-	// accepted is closed when the API servers know several disks for a daemon. An older server would take each for the
-	// replacement of the other, so only the first disk is reported until then.
-	accepted chan struct{}
-	accept   func()
-	warn     sync.Once
-	maxFill  atomic.Int32 // percent, as a server has last said; 0 if none has
+	address string       // at which gateways reach them
+	maxFill atomic.Int32 // percent, as a server has last said; 0 if none has
 
 	opening sync.Mutex // held while a disk becomes the user of its ID
 
@@ -40,8 +35,7 @@ func newStoreDisks(a *Agent) (*storeDisks, error) {
 	if a.opts.StoreDir == "" {
 		return nil, nil
 	}
-	s := &storeDisks{a: a, accepted: make(chan struct{}), repairs: map[*storeDisk][]string{}}
-	s.accept = sync.OnceFunc(func() { close(s.accepted) })
+	s := &storeDisks{a: a, repairs: map[*storeDisk][]string{}}
 	dirs := a.opts.storeDirs()
 	for i := range dirs {
 		dirs[i] = absolute(dirs[i])
@@ -104,12 +98,6 @@ func (s *storeDisks) awaitFirstReport(ctx context.Context, d *storeDisk) bool {
 	case <-late:
 	case <-ctx.Done():
 	}
-	if d != s.all[0] {
-		select {
-		case <-s.accepted:
-		case <-ctx.Done():
-		}
-	}
 	return ctx.Err() == nil
 }
 
@@ -117,11 +105,6 @@ func (s *storeDisks) awaitFirstReport(ctx context.Context, d *storeDisk) bool {
 func (s *storeDisks) answered(d *storeDisk, tasks *openapi.StoreTasks) {
 	if tasks.MaxFillPercent != 0 {
 		s.maxFill.Store(tasks.MaxFillPercent)
-	}
-	if tasks.SeveralDisks {
-		s.accept()
-	} else if len(s.all) > 1 {
-		s.warn.Do(func() { s.a.log.Warn("only the first store disk is used until all API servers have 0.9.0 or later") })
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -41,7 +41,6 @@ func newBay(t *testing.T) *bay {
 	t.Helper()
 	c := newCluster(t)
 	b := &bay{t: t, desk: newDesk(c), o: c.options("d1")}
-	b.desk.tasks.SeveralDisks = true
 	for range 3 {
 		b.dirs = append(b.dirs, withDisk(t, &b.o))
 		b.disks = append(b.disks, b.format(b.o.StoreDir))

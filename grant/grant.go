@@ -65,7 +65,7 @@ type Claims struct {
 	// function ClientKey returns; "" for any client, which daemons accept only without TLS.
 	ClientKey string `json:"client_key,omitempty"`
 	// Holder describes the certificate with which the client has asked, so that daemons can refuse
-	// the grant when that is revoked; "" for none. An older daemon ignores it.
+	// the grant when that is revoked; "" for none.
 	Holder string `json:"holder,omitempty"`
 }
 

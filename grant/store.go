@@ -22,9 +22,8 @@ type StoreClaims struct {
 	Write []string `json:"write,omitempty"`
 	Read  []string `json:"read,omitempty"`
 	// Snapshots is empty, or has an element for each of Read: the ID of the snapshot to whose objects reading is limited, or "" for no limit.
-	// An older daemon ignores it, and allows to read the whole copy.
 	Snapshots []string `json:"snapshots,omitempty"`
-	// Owners are those of the volume; zero in a grant of an older server.
+	// Owners are those of the volume.
 	Owners Owners `json:"owners,omitzero"`
 	// Period, ClientKey and Holder are as in Claims.
 	Period    uint64 `json:"period"`

@@ -66,7 +66,7 @@ func TestStoreGrants(t *testing.T) {
 	}
 }
 
-// The largest grant that a server can issue fits into a token, whose limit older daemons have, too.
+// The largest grant that a server can issue fits into a token.
 func TestLargestStoreGrant(t *testing.T) {
 	t.Parallel()
 	id := strings.Repeat("0", 36)

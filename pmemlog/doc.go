@@ -148,8 +148,8 @@
 // [Pool.Thin] lets a pool in a file promise more than it takes. Its size then limits the
 // space in use, and its regions lie in a much longer file with holes.
 //
-//   - Both superblocks get version 2 before the first hole. An older release refuses them;
-//     it would write into holes, and find the file system full.
+//   - Both superblocks get version 2 before the first hole. An open that took the pool
+//     for an ordinary one would write into holes, and find the file system full.
 //   - Create makes the region a hole, and writes only the pages of the header. Delete makes
 //     it a hole again, after the entry is written.
 //   - A fence allocates the whole region before it promises anything, so no append needs

@@ -66,7 +66,7 @@ func ExtendFile(path string, size int64) error {
 }
 
 // Grow makes the pool as large as size, unless it is larger. The medium must have that size. A crash leaves the old or the new
-// size. Earlier releases can open the pool, too, unless it is thin.
+// size.
 func (p *Pool) Grow(size int64) error {
 	return p.updateSuper(func(s *superblock) error {
 		if most := p.dev.medium.Size(); size > most {

@@ -56,7 +56,7 @@ func holesOf(m Medium) (*holes, error) {
 	return &holes{sparse, unit}, nil
 }
 
-// Thin makes the pool thin, permanently: releases before 0.9.0 refuse it. Its size becomes
+// Thin makes the pool thin, permanently. Its size becomes
 // the limit of the space that it takes, and regions may lie in the whole medium. Thin
 // returns ErrWrongMedium if the medium can't have holes. Call it after each Open: it also
 // frees what an interrupted Create or Delete has left outside the regions.
@@ -65,7 +65,7 @@ func (p *Pool) Thin() error {
 	if err != nil {
 		return err
 	}
-	err = p.updateSuper(func(s *superblock) error { // rule: older releases are stopped before the first hole
+	err = p.updateSuper(func(s *superblock) error { // rule: the pool is marked before the first hole
 		if s.limit == 0 {
 			s.limit = s.size
 		}

@@ -127,7 +127,7 @@ func TestThinPoolIsOfVersion2(t *testing.T) {
 	m, _, _ := newThinReplica(t)
 	for _, at := range []int{8, superblockB + 8} {
 		if v := binary.LittleEndian.Uint32(m.Image()[at:]); v != 2 {
-			t.Errorf("the version at byte %d is %d: older releases would write into holes", at, v)
+			t.Errorf("the version at byte %d is %d: the pool is not marked as thin", at, v)
 		}
 	}
 	_, err := pmemlog.Open(m.Clone())

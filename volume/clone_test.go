@@ -175,14 +175,13 @@ func TestManyClones(t *testing.T) {
 	})
 }
 
-// The release before would take the objects that a clone shares for its own, and delete them. It refuses a checkpoint with anything in bytes 80 to
-// 95, so something is there also when the clone holds no data.
-func TestEmptyCloneIsMarked(t *testing.T) {
+// A clone whose blocks are all discarded holds nothing, although its table has the objects of its origin.
+func TestEmptyClone(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const n = 20 << 20
 		ctx := context.Background()
-		d, store := newSpace(t, 64<<20, func(*Options) {})
+		d, _ := newSpace(t, 64<<20, func(*Options) {})
 		v := d.open()
 		defer kill(v)
 		d.write(v, 1, 0, n)
@@ -198,14 +197,6 @@ func TestEmptyCloneIsMarked(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(5 * time.Minute)
-		at, _ := format.ParseNumber(c.Stats().Checkpoint)
-		object, err := store.get(c.upload.name(format.KindCheckpoint, at.Number).String())
-		if err != nil || at.Number < 2 {
-			t.Fatalf("checkpoint %v: %v", at, err)
-		}
-		if [16]byte(object[80:]) == [16]byte{} {
-			t.Error("the release before opens the clone")
-		}
 		if used := c.Stats().Used; used != 0 {
 			t.Errorf("the empty clone holds %d bytes", used)
 		}

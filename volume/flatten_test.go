@@ -77,7 +77,7 @@ func wantWhole(t *testing.T, v *Volume, store *memory) {
 	}
 }
 
-// wantOrder checks the rules on which older releases rely in a partly flattened table.
+// wantOrder checks the rules on which readers rely in a partly flattened table.
 func wantOrder(t *testing.T, v *Volume) {
 	t.Helper()
 	top, ownSegment, foreignPage := v.state.top(), false, false

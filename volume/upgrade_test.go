@@ -142,12 +142,12 @@ func TestUpgradedVolumeGoesOn(t *testing.T) {
 	forReleased(t, func(t *testing.T, d *disk, want func(*Volume)) {
 		t.Helper()
 		v := d.open()
-		take(t, v, "upgraded")
+		id := take(t, v, "upgraded")
 		kill(v) // only the log has the snapshot
 		v = d.open()
 		d.write(v, 77, 0, 6<<18)
 		checkpoint(t, v)
-		id := openSnapshot(t, v, "upgraded").ID
+		d.must(v.HoldSnapshot(t.Context(), id, format.ID{7}, true))
 		c := d.cloneOf(v, format.ID{7}, id)
 		clone := c.open()
 		wantReleasedContent(c, clone)

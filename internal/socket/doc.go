@@ -17,5 +17,5 @@
 //
 // # On the medium
 //
-// The lock file is a Record in JSON, padded with spaces. Earlier releases read and write it, too.
+// The lock file is a Record in JSON, padded with spaces.
 package socket

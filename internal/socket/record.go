@@ -21,7 +21,7 @@ type Record struct {
 	PID      int    `json:"pid"`
 	Gone     bool   `json:"gone,omitempty"`      // the last gateway has not found the volume
 	MemoryID uint32 `json:"memory_id,omitempty"` // differs from the ID of any record that was lost
-	// BlockSize is the volume's logical block size; 0 if the gateway, or the API server, is of an older release.
+	// BlockSize is the volume's logical block size; 0 if it is not known yet.
 	BlockSize int32 `json:"block_size_bytes,omitempty"`
 	// ServesOnly says that the gateway's process does not use the disk itself, except as an NBD client.
 	ServesOnly bool `json:"serves_only,omitempty"`

@@ -1,18 +1,13 @@
 package socket
 
 import (
-	"context"
 	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"reflect"
 	"slices"
-	"time"
 
-	"golang.org/x/sys/unix"
-
-	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -38,23 +33,11 @@ func (l *Lock) hasItsName() bool {
 	return err != nil || gone == nil && os.SameFile(own, named)
 }
 
-// isOnlyOpenHere reports whether no other process has the file open: only then does the kernel grant a lease. It is false on a file system without leases.
-func (l *Lock) isOnlyOpenHere() bool {
-	_, err := unix.FcntlInt(l.file.Fd(), unix.F_SETLEASE, unix.F_WRLCK)
-	if err == nil {
-		_, err = unix.FcntlInt(l.file.Fd(), unix.F_SETLEASE, unix.F_UNLCK)
-	}
-	return err == nil
-}
-
-// remove gives the path up, and removes the file if it can. A process that has opened the file could lock it afterwards, beside a process that makes a new file.
-// Acquire notices that, but earlier releases don't. So the file stays if another process has it open, and a process that opens it at the last moment
-// finds it locked.
+// remove gives the path up, and removes the file if it can. A process that has opened the file may lock it afterwards.
+// Acquire then notices that the file has lost its name, and takes a new one.
 func (l *Lock) remove() error {
-	if l.hasItsName() && l.isOnlyOpenHere() && os.Remove(l.file.Name()) == nil {
-		for begun := time.Now(); !l.isOnlyOpenHere() && time.Since(begun) < 5*time.Second; {
-			_ = wait.Sleep(context.Background(), time.Millisecond)
-		}
+	if l.hasItsName() {
+		_ = os.Remove(l.file.Name()) // a file that stays does no harm
 	}
 	return l.Release()
 }

@@ -96,7 +96,6 @@ func (c *Client) Open(ctx context.Context, r replog.OpenRequest) (replog.Grant, 
 	if r.Volume {
 		body.ClientLevel = release.ClientLevel
 	}
-	ctx = apiclient.Optional(ctx, "role", "upgrades", "client_level")
 	res, err := c.api.OpenLogWithResponse(ctx, r.Log, &openapi.OpenLogParams{IdempotencyKey: &key}, body)
 	if err != nil {
 		return replog.Grant{}, err
@@ -107,7 +106,6 @@ func (c *Client) Open(ctx context.Context, r replog.OpenRequest) (replog.Grant, 
 	if res.JSON200 == nil {
 		return replog.Grant{}, fmt.Errorf("the server answered %s without a body", res.Status())
 	}
-	body.Role = "" // a renewal repeats the request, and can't leave a part of it out for a server of 0.9.0
 	c.last.Store(&opened{res.JSON200.WriterID, body})
 	return grantOf(res.JSON200)
 }

@@ -226,7 +226,7 @@ func (g *Gateway) send(ctx context.Context, api API, now openapi.ReportVolumeReq
 // may be nil, still hold.
 func NotOpened(ctx context.Context, api API, g Gateway, last *openapi.VolumeReport, damage *volume.DamagedError) error {
 	now := g.request()
-	// Servers and clients of the last release take this for damaged blocks, so the text has to say what it means.
+	// The same member reports damaged blocks, so the text has to say what it means.
 	now.Damage = clip(damagetext.NotOpened(damage.Object, damage.Why))
 	if last != nil {
 		now.UsedBytes, now.StoredBytes, now.UnstoredBytes = last.UsedBytes, last.StoredBytes, last.UnstoredBytes

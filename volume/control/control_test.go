@@ -125,7 +125,7 @@ func TestReportsOfCopying(t *testing.T) {
 	}
 }
 
-// A checkpoint counts as recorded when the control plane shows it: servers of older releases take a report, and drop what they don't know.
+// A checkpoint counts as recorded when the control plane shows it: a restored etcd forgets reports.
 func TestRecorded(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -158,9 +158,9 @@ func TestRecorded(t *testing.T) {
 		time.Sleep(5 * time.Minute)
 		a.Lock()
 		if len(told) > 0 || asked == 0 || asked > 11 || len(a.got) > 12 {
-			t.Errorf("an old server was asked %d times, and has recorded %q", asked, told)
+			t.Errorf("a server without the report was asked %d times, and has recorded %q", asked, told)
 		}
-		knows = true // it was upgraded, and has forgotten what it did not know
+		knows = true
 		a.Unlock()
 		time.Sleep(time.Minute)
 		a.Lock()

@@ -44,7 +44,6 @@ func (c *Copies) Change(ctx context.Context, change mirror.Change) (*mirror.Stat
 		Part: change.Part, Parts: change.Parts, Create: change.Create, FullDisks: texts(change.FullDisks), Abandon: change.Abandon, Discover: change.Discover,
 		ClientLevel: release.ClientLevel,
 	}
-	ctx = apiclient.Optional(ctx, "client_level", "discover")
 	if g := c.gateway.Load(); g != nil {
 		req.WriterID, req.Epoch, req.Nonce = g.WriterID, int64(g.Epoch), g.Nonce
 	}

@@ -6,8 +6,8 @@
 // while if the numbers have changed. A control plane that can't be reached never disturbs the volume. [NotOpened] reports on a
 // volume that can't be opened; the control plane keeps that until a gateway has opened it.
 //
-// [Snapshots] always has one request open, with which a server hands it the next task: snapshots, the disk's size, and what clones need. Servers of a release without snapshots refuse it;
-// then it asks again now and then. It deletes no snapshot before that is held for all clones that the control plane has accepted.
+// [Snapshots] always has one request open, with which a server hands it the next task: snapshots, the disk's size, and
+// what clones need. It deletes no snapshot before that is held for all clones that the control plane has accepted.
 //
 // [Hosts] reads and changes the volume's list of hosts. [NoGuest] finds guests that wait for a gateway in it.
 //

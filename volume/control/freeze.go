@@ -51,7 +51,7 @@ func (s *Snapshots) thaw(ctx context.Context, id format.ID, t *openapi.SnapshotT
 // watch keeps the alarm true until the guest is thawed.
 func (g *guest) watch(ctx context.Context) {
 	g.stopWatching()
-	known := g.Failure() // the freezer may be gone, or of 0.11.0, which answers no watch
+	known := g.Failure() // the freezer may be gone
 	g.stop = wait.Background(context.WithoutCancel(ctx), func(ctx context.Context) {
 		err := freeze.Watch(ctx, g.Socket, g.Volume, known, func(failure error) {
 			g.mayHaveAlarm = true

@@ -86,7 +86,7 @@ func (h Hosts) TakeOver(ctx context.Context) error {
 
 func (h Hosts) list(ctx context.Context, r openapi.ListHostRequest) error {
 	r.EntryID, r.Host, r.ClientLevel = uuid.NewString(), h.Host, release.ClientLevel
-	rsp, err := h.API.ListHostWithResponse(apiclient.Optional(apiclient.Repeatable(ctx), "client_level"), h.VolumeID, r)
+	rsp, err := h.API.ListHostWithResponse(apiclient.Repeatable(ctx), h.VolumeID, r)
 	return h.check(ctx, rsp, err)
 }
 
@@ -112,21 +112,6 @@ func (h Hosts) check(ctx context.Context, rsp openapi.Response, err error) error
 	case ok && p.Problem.Type == openapi.ProblemOtherHost:
 		return otherHost(fmt.Sprintf("%s; if it no longer runs there, `graven volume takeover %s` brings it to host %s", p.Problem.Detail, h.Name, h.Host))
 	case ok && p.Problem.Type == openapi.ProblemNotFound:
-		return h.notFound(ctx)
-	}
-	return err
-}
-
-// notFound tells a volume that is gone from a server that lacks the route.
-func (h Hosts) notFound(ctx context.Context) error {
-	rsp, err := h.API.GetVolumeWithResponse(ctx, h.VolumeID)
-	if err == nil {
-		err = openapi.Check(rsp)
-	}
-	switch {
-	case err == nil:
-		return serving.ErrNoLists
-	case openapi.IsProblem(err, openapi.ProblemNotFound):
 		return fmt.Errorf("volume %s: %w", h.Name, serving.ErrGone)
 	}
 	return err

@@ -31,8 +31,6 @@ func (s *Snapshots) groupStep(ctx context.Context, id format.ID, t *openapi.Snap
 		_, err = s.Delete(ctx, id)
 	case t.Kind == openapi.SnapshotTaskTake:
 		_, err = disk.TakePausedSnapshot(ctx, id, t.Name)
-	case t.Epoch == 0:
-		return errors.New("the API server of this gateway is older than 0.9.0; upgrade it")
 	case uint64(t.Epoch) != s.g.Epoch: // the former gateway may have paused already, and writes have followed
 		return fmt.Errorf("the pause is for the gateway of epoch %d, and this one has epoch %d; try again", t.Epoch, s.g.Epoch)
 	default:

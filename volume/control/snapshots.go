@@ -129,7 +129,7 @@ func (s *Snapshots) Report(ctx context.Context, rolledBackTo string) error {
 	return err
 }
 
-// retryAfter returns when to ask again. A server that refuses the request does so for long: it is of a release that does not have it, or
+// retryAfter returns when to ask again. A server that refuses the request does so for long, such as when
 // another gateway has the volume. A conflict ends soon, such as with a restored etcd that does not know this gateway yet.
 func retryAfter(err error) time.Duration {
 	p, ok := errors.AsType[*openapi.ProblemError](err)
@@ -223,7 +223,7 @@ func (s *Snapshots) carryOut(ctx context.Context, t *openapi.SnapshotTask) *open
 	ctx, cancel := context.WithTimeout(ctx, answerTime)
 	defer cancel()
 	id, ok := format.ParseID(t.SnapshotID)
-	err := fmt.Errorf("this gateway does not know the task %q for snapshot %q: it is of an older release", t.Kind, t.SnapshotID)
+	err := fmt.Errorf("this gateway does not know the task %q for snapshot %q: upgrade it", t.Kind, t.SnapshotID)
 	switch {
 	case t.Kind == openapi.SnapshotTaskResize:
 		err = s.grow(ctx, t)

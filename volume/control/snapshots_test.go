@@ -95,22 +95,22 @@ func (d *disk) Snapshots() []volume.SnapshotInfo {
 	return slices.Clone(d.all)
 }
 
-// tasksAPI is a server that hands out what is in tasks, and keeps the requests. While old is set, it does not know the route.
+// tasksAPI is a server that hands out what is in tasks, and keeps the requests. It may refuse them.
 type tasksAPI struct {
 	sync.Mutex
-	tasks chan *openapi.SnapshotTask
-	got   []openapi.NextSnapshotTaskRequest
-	old   bool
-	said  []bool // what was held when a checkpoint was reported
-	fails int    // how many reports of a checkpoint fail
+	tasks   chan *openapi.SnapshotTask
+	got     []openapi.NextSnapshotTaskRequest
+	refuses bool
+	said    []bool // what was held when a checkpoint was reported
+	fails   int    // how many reports of a checkpoint fail
 }
 
 func (a *tasksAPI) NextSnapshotTaskWithResponse(ctx context.Context, _ openapi.VolumeRef, r openapi.NextSnapshotTaskRequest, _ ...openapi.RequestEditorFn) (*openapi.NextSnapshotTaskResponse, error) {
 	a.Lock()
 	a.got = append(a.got, r)
-	old := a.old
+	refuses := a.refuses
 	a.Unlock()
-	if old {
+	if refuses {
 		return &openapi.NextSnapshotTaskResponse{
 			HTTPResponse: &http.Response{StatusCode: http.StatusNotFound, Header: http.Header{"Content-Type": {openapi.ProblemMediaType}}},
 			Body:         []byte(`{"type":"urn:graven:problem:not-found","status":404,"title":"Not found"}`),
@@ -190,7 +190,7 @@ func TestSnapshotTasks(t *testing.T) {
 			{task("create", "3", "b"), nil, true, "a snapshot of this name exists"},
 			{task("create", "4", "full"), nil, false, "no further snapshot is possible: it has 1024"},
 			{task("delete", "1", "a"), []string{"b"}, false, ""},
-			{task("paint", "2", "b"), nil, false, `this gateway does not know the task "paint" for snapshot "00000000-0000-4000-8000-000000000002": it is of an older release`},
+			{task("paint", "2", "b"), nil, false, `this gateway does not know the task "paint" for snapshot "00000000-0000-4000-8000-000000000002": upgrade it`},
 		} {
 			a.tasks <- c.task
 			got := slices.DeleteFunc(a.requests(), func(r openapi.NextSnapshotTaskRequest) bool { return r.Deleting != nil })
@@ -271,11 +271,11 @@ func TestSnapshotsOfAStoppedGateway(t *testing.T) {
 	})
 }
 
-// Servers of the last release refuse the request. They are asked now and then, nobody is alarmed, and after their upgrade they get the list.
-func TestSnapshotsAtAnOlderServer(t *testing.T) {
+// A server that refuses the request is asked now and then, nobody is alarmed, and it gets the list when it accepts.
+func TestSnapshotsAtARefusingServer(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		a, d := &tasksAPI{old: true}, &disk{all: []volume.SnapshotInfo{{Name: "a"}}}
+		a, d := &tasksAPI{refuses: true}, &disk{all: []volume.SnapshotInfo{{Name: "a"}}}
 		var logged bytes.Buffer
 		s, stop := runSnapshots(t, a, d, slog.New(slog.NewTextHandler(&logged, nil)))
 		time.Sleep(time.Hour)
@@ -283,11 +283,11 @@ func TestSnapshotsAtAnOlderServer(t *testing.T) {
 			t.Errorf("it was asked %d times in an hour", n)
 		}
 		a.Lock()
-		a.old = false
+		a.refuses = false
 		a.Unlock()
 		time.Sleep(time.Minute)
 		if got := a.requests(); len(got) < 2 || got[0].Snapshots == nil || got[1].Snapshots != nil {
-			t.Errorf("after its upgrade: %+v", got)
+			t.Errorf("after the refusals: %+v", got)
 		}
 		stop()
 		if logged.Len() > 0 {

@@ -78,9 +78,6 @@ func refusal(r *http.Response) error {
 			return &remoteError{kind: a.err, text: strings.TrimSpace(string(text))}
 		}
 	}
-	if r.StatusCode == http.StatusMethodNotAllowed { // only POST is newer than the rest
-		return fmt.Errorf("%w: the agent is of an older release", ErrRecipe)
-	}
 	return fmt.Errorf("HTTP status %s: %q", r.Status, text)
 }
 

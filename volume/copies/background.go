@@ -3,33 +3,16 @@ package copies
 import (
 	"cmp"
 	"fmt"
-	"slices"
 
 	"github.com/gravenio/graven/internal/volumes/headroom"
-	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/internal/reserve"
 )
 
 // headerClass has the [reserve.Class] of a request that stores an object.
 const headerClass = "Graven-Class"
 
-// classOf returns the class of a request that stores an object. Gateways before 0.10.0 name none, and repair an
-// object by the same request as they rebuild a copy.
-func (x *exchange) classOf(name format.Name) reserve.Class {
-	class := reserve.Class(x.r.Header.Get(headerClass))
-	if class == "" && x.r.Header.Get(headerFill) != "" && !x.h.disk.needsRepair(x.copy, name.String()) {
-		return reserve.Background
-	}
-	return class
-}
-
-func (d *Disk) needsRepair(c *volumeCopy, name string) bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	_, damaged := c.damaged[name]
-	_, missing := slices.BinarySearch(c.audit.missing, name)
-	return damaged || missing
-}
+// class returns the class of a request that stores an object.
+func (x *exchange) class() reserve.Class { return reserve.Class(x.r.Header.Get(headerClass)) }
 
 // forGuests returns how many bytes background work must leave free, if the disk has so many used and free bytes.
 func (d *Disk) forGuests(used, free uint64) uint64 {

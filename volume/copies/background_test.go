@@ -2,7 +2,6 @@ package copies
 
 import (
 	"errors"
-	"os"
 	"sync/atomic"
 	"testing"
 
@@ -19,11 +18,11 @@ func TestFillLimit(t *testing.T) {
 		t.Fatal(err)
 	}
 	c, ctx := serve(t, d, Handler(d)), t.Context()
-	old, content := put(t, c, format.KindSegment, 1, 630)
+	put(t, c, format.KindSegment, 1, 630)
 	name, b := object(t, format.KindSegment, 2, 20)
 	for what, err := range map[string]error{
-		"a rebuild by an older gateway": c.Fill(ctx, name, b, 1),
-		"a job":                         c.Put(reserve.As(ctx, reserve.Background), name, b),
+		"a rebuild": c.Fill(reserve.As(ctx, reserve.Background), name, b, 1),
+		"a job":     c.Put(reserve.As(ctx, reserve.Background), name, b),
 	} {
 		if !errors.Is(err, objects.ErrFull) {
 			t.Errorf("%s: %v", what, err)
@@ -35,14 +34,8 @@ func TestFillLimit(t *testing.T) {
 	if err := errors.Join(c.Put(ctx, name, b), c.Fill(reserve.As(ctx, reserve.Guests), name, b, 1)); err != nil {
 		t.Errorf("guests: %v", err)
 	}
-	if err := os.WriteFile(onDisk(d, name), content[:len(b)], 0o600); err != nil || c.Verify(ctx, name) == nil {
-		t.Fatalf("%s has the bytes of %s unnoticed: %v", name, old, err)
-	}
-	if err := c.Fill(ctx, name, b, 1); err != nil {
-		t.Errorf("a repair by an older gateway: %v", err)
-	}
 	limit.Store(100)
-	if name, b = object(t, format.KindSegment, 3, 20); c.Fill(ctx, name, b, 1) != nil {
+	if name, b = object(t, format.KindSegment, 3, 20); c.Fill(reserve.As(ctx, reserve.Background), name, b, 1) != nil {
 		t.Error("the limit was not raised")
 	}
 }

@@ -308,11 +308,11 @@ type Health struct {
 	Damaged []string
 	// Doubts changes whenever the copy may have lost something: its agent has restarted, a scrub has ended, or a client has missed an object.
 	Doubts string
-	// ForGuests is how many bytes rebuilds, moves and jobs must leave free; 0 from agents before 0.10.0.
+	// ForGuests is how many bytes rebuilds, moves and jobs must leave free.
 	ForGuests uint64
-	// InUse says that the disk has served guests in the last minute; false from agents before 0.10.0.
+	// InUse says that the disk has served guests in the last minute.
 	InUse bool
-	// Tight says that the disk is so full that gateways should collect all garbage; false from agents before 0.11.0.
+	// Tight says that the disk is so full that gateways should collect all garbage.
 	Tight bool
 }
 

@@ -68,7 +68,7 @@ func (h *handler) description(x *exchange) error {
 	return x.answer(readDescription(h.disk.root, x.copy.dir()))
 }
 
-// Description returns the description of the copy's volume; an empty one if the copy has none. An agent of an older release answers with an error.
+// Description returns the description of the copy's volume; an empty one if the copy has none.
 func (c *Client) Description(ctx context.Context) (about Description, err error) {
 	b, err := c.json(ctx, "/description", nil, maxAnswer)
 	if err == nil {

@@ -222,7 +222,7 @@ func (h *handler) put(x *exchange, name format.Name) error {
 		defer timed.close()
 		body = timed
 	}
-	return h.storing(x, name, func() error { return h.disk.put(x.copy, name, size, body, x.classOf(name)) })
+	return h.storing(x, name, func() error { return h.disk.put(x.copy, name, size, body, x.class()) })
 }
 
 // storing calls f, which stores an object, if not too many are being stored, and answers.
@@ -233,7 +233,7 @@ func (h *handler) storing(x *exchange, name format.Name, f func() error) error {
 	default:
 		return fmt.Errorf("%w: it stores %d objects", ErrBusy, maxPuts)
 	}
-	if x.r.Header.Get(headerFill) == "" && x.classOf(name) != reserve.Background {
+	if x.r.Header.Get(headerFill) == "" && x.class() != reserve.Background {
 		h.servesGuest()
 		if name.Kind == format.KindSegment { // other objects may be those of a collection
 			h.disk.turns.NoteGuest()

@@ -24,7 +24,7 @@ import (
 // counted is a disk's handler that counts the requests for lines, and the plain reads.
 type counted struct {
 	http.Handler
-	older        bool // it has no lines, like an agent of release 0.8.0
+	isFull       bool // it has too many lines
 	lines, plain atomic.Int64
 }
 
@@ -33,8 +33,8 @@ func (h *counted) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodGet {
 			h.plain.Add(1)
 		}
-	} else if h.lines.Add(1); h.older {
-		http.NotFound(w, r)
+	} else if h.lines.Add(1); h.isFull {
+		w.WriteHeader(http.StatusTooManyRequests)
 		return
 	}
 	h.Handler.ServeHTTP(w, r)
@@ -85,11 +85,11 @@ func TestGather(t *testing.T) {
 	}
 }
 
-// An agent of an older release is asked for a line once, and then gets plain requests.
+// An agent with too many lines is asked for a line once, and then gets plain requests.
 func TestAgentWithoutLines(t *testing.T) {
 	t.Parallel()
 	d := withCopy(t)
-	h := &counted{Handler: Handler(d), older: true}
+	h := &counted{Handler: Handler(d), isFull: true}
 	c := serve(t, d, h)
 	name, b := put(t, c, format.KindSegment, 1, 3)
 	for range 3 {

@@ -90,7 +90,7 @@ func (c *Client) takeLine(ctx context.Context) (*line, error) {
 	}
 	_, _ = io.CopyN(io.Discard, answer.Body, maxRefusal) // so that the connection can be used again
 	_ = answer.Body.Close()
-	if answer.Header.Get(headerError) == "" && answer.StatusCode != http.StatusServiceUnavailable { // the agent is older, or has too many lines
+	if answer.Header.Get(headerError) == "" && answer.StatusCode != http.StatusServiceUnavailable { // it has too many lines
 		c.lines.refused()
 	}
 	return nil, errAskHTTP

@@ -51,26 +51,3 @@ func TestGrantsOfFormerOwnersEnd(t *testing.T) {
 	wantAccepted(t, c, "the first owner after a restart", p.grant(t, ownedBy(key, "alice", 1, 10)), false)
 	wantAccepted(t, c, "the first owner after a restore of etcd", p.grant(t, ownedBy(key, "alice", 2, 10)), true)
 }
-
-// What an older server has granted works while it is fresh. Beyond that it lasts only if it can't be more than an upgraded server would grant.
-func TestGrantsOfOlderServersExpire(t *testing.T) {
-	t.Parallel()
-	d, p := withCopy(t), newPlane(t, 'a')
-	c, key := secured(t, d, p)
-	gateways := p.grant(t, func(c *grant.StoreClaims) { c.ClientKey, c.LogID = key, "log" })
-	deleted := p.grant(t, func(c *grant.StoreClaims) { c.ClientKey = key })
-	clones := p.grant(t, func(c *grant.StoreClaims) { c.ClientKey, c.VolumeID, c.Write, c.Read = key, newID(), nil, c.Write })
-	for _, token := range []string{gateways, deleted, clones} {
-		wantAccepted(t, c, "a fresh grant", token, true)
-	}
-	p.period += 2
-	wantAccepted(t, c, "a clone's grant without a limit", clones, false)
-	wantAccepted(t, c, "a grant to write a deleted volume", deleted, false)
-	wantAccepted(t, c, "a gateway's grant", gateways, true)
-	upgraded := p.grant(t, ownedBy(key, "bob", 1, 20))
-	wantAccepted(t, c, "a grant of an upgraded server", upgraded, true)
-	wantAccepted(t, c, "a gateway's grant, which may be a former owner's", gateways, false)
-	wantAccepted(t, c, "a fresh grant of an older server", p.grant(t, func(c *grant.StoreClaims) { c.ClientKey, c.LogID = key, "log" }), true)
-	p.period += 2
-	wantAccepted(t, c, "the upgraded server's grant in an outage", upgraded, true)
-}

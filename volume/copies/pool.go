@@ -33,7 +33,7 @@ func NewPool(secure Secure, limit time.Duration) *Pool {
 // Close closes the idle connections.
 func (p *Pool) Close() { p.transport.CloseIdleConnections() }
 
-// laneFor gives a first part its own lane, because its agent may be of a release whose lines serve one copy.
+// laneFor gives a first part its own lane, because only the lines of further parts serve several copies.
 func (p *Pool) laneFor(o *ClientOptions) *lane {
 	l := &lane{&linePool{idleTime: min(p.silence, silence) / 3}, newConvoys()} // before the agent's limit
 	if o.Volume == "" || partid.Of(o.Copy) == partid.First {

@@ -32,12 +32,12 @@ func (h *handler) build(x *exchange, name format.Name) error {
 			return fmt.Errorf("read the recipe: %w", err)
 		}
 		if _, staged := format.StageOf(b, name.Volume); staged {
-			if err := h.disk.link(x.copy, name, b, x.classOf(name)); err != nil { // the PUT that follows finds any lasting cause
+			if err := h.disk.link(x.copy, name, b, x.class()); err != nil { // the PUT that follows finds any lasting cause
 				return fmt.Errorf("%w: %w", ErrRecipe, err)
 			}
 			return nil
 		}
-		return h.disk.build(reserve.As(x.r.Context(), x.classOf(name)), x.copy, name, b, x.log)
+		return h.disk.build(reserve.As(x.r.Context(), x.class()), x.copy, name, b, x.log)
 	})
 }
 

@@ -3,8 +3,6 @@ package copies
 import (
 	"context"
 	"errors"
-	"fmt"
-	"net/http"
 	"path/filepath"
 	"slices"
 	"testing"
@@ -100,22 +98,16 @@ func TestBuildFromLog(t *testing.T) {
 	}
 }
 
-// Agents of older releases, and those without a log, get the bytes.
+// An agent without a log gets the bytes.
 func TestAgentsWithoutRecipes(t *testing.T) {
 	t.Parallel()
 	name, b, recipe, _ := recipe(t, 1)
 	d := withCopy(t)
-	old := http.NewServeMux()
-	for _, method := range []string{"GET", "PUT", "DELETE"} {
-		old.Handle(fmt.Sprint(method, " /v1/copies/{copy}/{volume}/{kind}/{number}"), Handler(d))
+	c := serve(t, d, Handler(d))
+	if err := c.PutByRecipe(t.Context(), name, recipe); !errors.Is(err, ErrRecipe) {
+		t.Errorf("the recipe: %v", err)
 	}
-	for what, h := range map[string]http.Handler{"an old release": old, "no log": Handler(d)} {
-		c := serve(t, d, h)
-		if err := c.PutByRecipe(t.Context(), name, recipe); !errors.Is(err, ErrRecipe) {
-			t.Errorf("%s: %v", what, err)
-		}
-		if err := c.Put(t.Context(), name, b); err != nil {
-			t.Errorf("%s: %v", what, err)
-		}
+	if err := c.Put(t.Context(), name, b); err != nil {
+		t.Errorf("the bytes: %v", err)
 	}
 }

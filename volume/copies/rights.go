@@ -54,14 +54,11 @@ func (x *exchange) permit(write bool) error {
 	if own && isOfFormerOwners(&claims, owners) {
 		return fmt.Errorf("%w: the volume's owner or groups have changed since it was issued; get a new grant", ErrRights)
 	}
-	if known && lasts(&claims, own, owners) {
+	if known {
 		return nil
 	}
 	if err := claims.CheckFresh(period); err != nil {
 		return fmt.Errorf("%w: %w; get a new one", ErrRights, err)
-	}
-	if known {
-		return nil
 	}
 	if retired {
 		return fmt.Errorf("%w: its key is retired; get a new grant", ErrRights)
@@ -142,11 +139,5 @@ func (x *exchange) remember() {
 
 // isOfFormerOwners reports whether a volume has got other owners since a grant for it was issued. newest are those that the copy has seen last.
 func isOfFormerOwners(c *grant.StoreClaims, newest grant.Owners) bool {
-	return c.Owners.Digest != "" && c.Owners.Digest != newest.Digest && newest.After(c.Owners)
-}
-
-// lasts reports whether an accepted grant stays valid when it is no longer fresh. That of an older server names no owners, and may allow too much: to
-// read all of a clone's origin, or to write a deleted volume, which has no log. Its holder gets a new grant when this one is refused.
-func lasts(c *grant.StoreClaims, own bool, newest grant.Owners) bool {
-	return c.Owners.Digest != "" || own && newest.Digest == "" && (len(c.Write) == 0 || c.LogID != "")
+	return c.Owners.Digest != newest.Digest && newest.After(c.Owners)
 }

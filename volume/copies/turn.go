@@ -35,7 +35,7 @@ func (h *handler) turn(x *exchange) error {
 }
 
 // Turn tells the disk how long a collection or a backup has worked, and returns how long that work should pause for
-// the disk's guests. An agent before 0.11.0 answers with an error.
+// the disk's guests.
 func (c *Client) Turn(ctx context.Context, took time.Duration) (time.Duration, error) {
 	b, err := c.json(ctx, "/turn", url.Values{"took_ms": {strconv.FormatInt(took.Milliseconds(), 10)}}, maxAnswer)
 	if err != nil {

@@ -74,7 +74,7 @@ func (h *handler) verify(x *exchange, name format.Name) error {
 }
 
 // Verify has the agent read an object, and returns nil if the object is intact. Otherwise the error is ErrDamaged or one of [objects.Store], and the agent
-// has the object repaired if its volume needs it. An agent of an older release answers with another error.
+// has the object repaired if its volume needs it.
 func (c *Client) Verify(ctx context.Context, name string) error {
 	return c.change(ctx, http.MethodGet, name+"/verify", nil, http.Header{})
 }

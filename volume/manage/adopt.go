@@ -287,7 +287,7 @@ func (r *adopter) adopt(ctx context.Context, s *adoption.Step, store openapi.Vol
 		}
 	}
 	if len(s.Unadopted) > 0 { // their own adoption may fail, or come much later
-		if _, err := r.SendFindings(ctx, &openapi.Volume{VolumeID: s.ID}, openapi.ReconcileVolumeRequest{Holds: s.Unadopted}); err != nil && !errors.Is(err, gateway.ErrOlderServer) {
+		if _, err := r.SendFindings(ctx, &openapi.Volume{VolumeID: s.ID}, openapi.ReconcileVolumeRequest{Holds: s.Unadopted}); err != nil {
 			return out, err
 		}
 	}

@@ -92,7 +92,7 @@ func TestRebuildStopsWhenTheDiskFillsUp(t *testing.T) {
 	}
 }
 
-// A server before 0.10.0 chooses the same disk again.
+// A server may choose the same disk again.
 func TestRebuildIsNotGivenUpInALoop(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3)

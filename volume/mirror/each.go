@@ -142,7 +142,7 @@ func (m *member) whole(ctx context.Context, name string) (b []byte, err error) {
 func (m *member) verify(ctx context.Context, name string) error {
 	err := m.do(ctx, func(ctx context.Context, c *copies.Client) error {
 		err := c.Verify(ctx, name)
-		if err != nil && !isAnswer(err) { // such as that of an older agent, which is not silent
+		if err != nil && !isAnswer(err) { // a slow read of the object does not make the agent silent
 			_, herr := c.Health(ctx)
 			return cmp.Or(herr, join(copies.ErrRequest, err))
 		}

@@ -102,7 +102,7 @@ func (m *member) update(c Copy, grant string) {
 	if c.Address != m.copy.Address {
 		m.client.SetAddress(c.Address)
 	}
-	if c.Condition != m.copy.Condition && (m.copy.Condition == Down || m.copy.Condition == Failed) { // an older agent does not say that it has restarted
+	if c.Condition != m.copy.Condition && (m.copy.Condition == Down || m.copy.Condition == Failed) { // it may have lost objects
 		m.doubt()
 	}
 	if m.copy, m.newest = c, grant; c.Complete {

@@ -69,7 +69,7 @@ func (s *Store) IsRemote(volume format.ID) bool {
 	return s.registry.isRemote(volume)
 }
 
-// IsRetired reports whether the control plane has said that one of the origins was deleted. One of an older release does not say so.
+// IsRetired reports whether the control plane has said that one of the origins was deleted.
 func (s *Store) IsRetired(origin format.ID) bool {
 	return s.registry.isRetired(origin)
 }

@@ -78,7 +78,7 @@ func (s *Store) GatherFrom(ctx context.Context, ranges []*gather.Part, storeOf f
 }
 
 // Turn is [copies.Client.Turn] for all complete copies, and returns the longest pause. A copy that fails has no say,
-// and does not count as silent for that: its agent may be older.
+// and does not count as silent for that.
 func (s *Store) Turn(ctx context.Context, took time.Duration) (pause time.Duration) {
 	for _, m := range s.registry.all() {
 		if !m.registered().Complete || !m.answers() {

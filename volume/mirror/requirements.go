@@ -37,7 +37,7 @@ func (q *requirements) current(ctx context.Context) (*needs.Set, error) {
 	return q.ofVolume(ctx)
 }
 
-// ofVolume returns what the volume needs. It returns nil if nobody says that: the volume was deleted, and the API server is of an older release.
+// ofVolume returns what the volume needs. It returns nil if neither a gateway nor the control plane says that.
 func (q *requirements) ofVolume(ctx context.Context) (*needs.Set, error) {
 	if source := q.source.Load(); source != nil {
 		if set := (*source)(); set != nil {

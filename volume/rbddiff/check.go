@@ -25,8 +25,7 @@ func (c *checksum) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// blockSizeTag precedes the block size, where a full file has no ID of an older snapshot. Release
-// 0.8.0 ignores these bytes, but would refuse further bytes.
+// blockSizeTag precedes the block size, where a full file has no ID of an older snapshot.
 const blockSizeTag = "block size\x00\x00"
 
 // SetBlockSize sets the logical block size of the disk. Only a checked file without an older

@@ -35,7 +35,7 @@ func (s *Server) getAllocation(w http.ResponseWriter, r *http.Request) {
 	answer(w, http.StatusOK, b, err)
 }
 
-// Allocation is the [Allocation] of the server's disk. All is data if the server can't tell, as those of earlier releases.
+// Allocation is the [Allocation] of the server's disk.
 func (c *Client) Allocation(ctx context.Context, off, n uint64, f func(n uint64, hole bool) bool) error {
 	if n == 0 {
 		return nil
@@ -51,9 +51,6 @@ func (c *Client) Allocation(ctx context.Context, off, n uint64, f func(n uint64,
 		return err
 	case rsp.StatusCode == http.StatusOK:
 		return visitParts(b, n, f)
-	case rsp.StatusCode == http.StatusNotFound:
-		f(n, false)
-		return nil
 	}
 	return refusal(rsp.StatusCode, b)
 }

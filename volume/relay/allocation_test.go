@@ -30,7 +30,6 @@ func TestAllocation(t *testing.T) {
 	}{
 		{"two parts", stripes, second.Digest(), 512, 1024, "512 512 <nil>"},
 		{"more than an answer has", stripes, second.Digest(), 0, 1 << 32, fmt.Sprint(maxParts*256, maxParts*256, nil)},
-		{"an earlier release", nil, second.Digest(), 0, 4096, "4096 0 <nil>"},
 		{"damage", stripes, second.Digest(), damagedAt, 512, "0 0 " + ErrUnreadable.Error()},
 		{"another client", stripes, first.Digest(), 0, 512, "0 0 status 403"},
 	} {
@@ -38,7 +37,7 @@ func TestAllocation(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		s := ServeDisk(ln, first.Certificate(), func() string { return c.peer }, nil, c.allocation, slog.New(slog.DiscardHandler))
+		s := Serve(ln, first.Certificate(), func() string { return c.peer }, nil, c.allocation, slog.New(slog.DiscardHandler))
 		client, sums := NewClient(ln.Addr().String(), first.Digest(), second.Certificate()), map[bool]uint64{}
 		err = client.Allocation(t.Context(), c.off, c.n, func(n uint64, hole bool) bool { sums[hole] += n; return true })
 		client.Close()

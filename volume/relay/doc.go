@@ -25,5 +25,5 @@
 //	GET /v1/allocation    with such a header, for any length
 //
 // The answer has the status 200 and up to 8192 parts from the range's beginning, or a status as above. A part is its length in 8 bytes, big endian,
-// with the highest bit set for a hole. Gateways of earlier releases answer 404.
+// with the highest bit set for a hole.
 package relay

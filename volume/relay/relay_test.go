@@ -54,7 +54,7 @@ func TestRead(t *testing.T) {
 		}
 		content(p, off)
 		return nil
-	}, slog.New(slog.DiscardHandler))
+	}, nil, slog.New(slog.DiscardHandler))
 	defer s.Close()
 	for _, c := range []struct {
 		what       string

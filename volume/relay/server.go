@@ -43,18 +43,14 @@ type Server struct {
 
 // Serve serves reads on a listener until Close. peer returns the key of the client that may read at present, or "". An error of read must be
 // ErrUnreadable if it is final.
-func Serve(ln net.Listener, own tls.Certificate, peer func() string, read func(ctx context.Context, p []byte, off uint64) error, log *slog.Logger) *Server {
-	return ServeDisk(ln, own, peer, read, nil, log)
-}
-
-// ServeDisk is Serve for a disk that also tells where its holes are, unless allocation is nil.
-func ServeDisk(ln net.Listener, own tls.Certificate, peer func() string, read func(ctx context.Context, p []byte, off uint64) error, allocation Allocation, log *slog.Logger) *Server {
+func Serve(
+	ln net.Listener, own tls.Certificate, peer func() string,
+	read func(ctx context.Context, p []byte, off uint64) error, allocation Allocation, log *slog.Logger,
+) *Server {
 	s := &Server{read: read, allocation: allocation, peer: peer, memory: semaphore.NewWeighted(2 * maxRead), done: make(chan struct{})}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET "+path, s.get)
-	if allocation != nil {
-		mux.HandleFunc("GET "+allocationPath, s.getAllocation)
-	}
+	mux.HandleFunc("GET "+allocationPath, s.getAllocation)
 	s.http = &http.Server{Handler: mux, ReadHeaderTimeout: dialTime, IdleTimeout: 2 * idleTime, MaxHeaderBytes: 4 << 10, ErrorLog: httplog.New(log)}
 	config := pinnedtls.AnyClient(own)
 	go func() {

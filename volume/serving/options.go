@@ -16,8 +16,6 @@ import (
 var (
 	// ErrElsewhere: the volume is on another host.
 	ErrElsewhere = errors.New("the volume is on another host")
-	// ErrNoLists: the API server is of a release without lists of hosts. A gateway does not begin with it.
-	ErrNoLists = errors.New("the API server knows no lists of hosts: upgrade all API servers to 0.8.0 or later")
 	// ErrGone: the volume was deleted or renamed.
 	ErrGone = errors.New("there is no such volume any more")
 	// ErrFenced: another process has opened the volume's log.
@@ -85,7 +83,7 @@ type Volume interface {
 
 // Control is the control plane. Each error may be ErrGone.
 type Control interface {
-	// Hosts returns the present state. If that has the version known, it waits a while for another one. Its error may be ErrNoLists.
+	// Hosts returns the present state. If that has the version known, it waits a while for another one.
 	Hosts(ctx context.Context, known string) (*State, error)
 	// Enter, Join and TakeOver are those of [hostlist.List], for this host. A refusal of Enter is ErrElsewhere, with a text for the user.
 	Enter(ctx context.Context, wanted bool, replaces string) error

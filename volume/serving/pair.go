@@ -83,7 +83,7 @@ func (g *Gateway) beginPair(ctx context.Context, v Volume) error {
 		}
 		return err
 	}
-	server := relay.ServeDisk(ln, g.o.Key, func() string { return *p.key.Load() },
+	server := relay.Serve(ln, g.o.Key, func() string { return *p.key.Load() },
 		func(ctx context.Context, b []byte, off uint64) error {
 			return confirmed(ctx, func() error { return v.Read(ctx, b, off) })
 		},

@@ -389,30 +389,6 @@ func TestTargetIsGone(t *testing.T) {
 	w.until("the source is as before", func() bool { return !w.writer.light })
 }
 
-// API servers of two releases answer.
-func TestOlderServer(t *testing.T) {
-	t.Parallel()
-	w := newWorld(t)
-	w.start("b").stop()
-	w.do(func() { w.noLists = true })
-	c := control{w, "a"}
-	refused := New(Options{Name: "v1", Host: "a", Control: c, Open: c.open, Remember: func(Memory) {}})
-	if place, err := refused.Begin(t.Context()); place.Open || !errors.Is(err, ErrNoLists) {
-		t.Errorf("at the older server: %+v, %v", place, err)
-	}
-	w.do(func() { w.noLists = false })
-	a := w.start("a")
-	a.connect(os.Getpid())
-	w.until("it enters its host", func() bool { return w.hosts() == "a" })
-	a.writes(1)
-	var old *fakeVolume
-	w.do(func() { old, w.noLists, w.epoch = w.writer, true, w.epoch+1 })
-	_ = old.Confirm(t.Context()) // it learns of it
-	if err := <-a.ended; !errors.Is(err, ErrFenced) {
-		t.Errorf("when it is fenced: %v", err)
-	}
-}
-
 func TestRelease(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)

@@ -20,10 +20,7 @@ func (g *Gateway) turn(ctx context.Context) (again bool, err error) {
 	}
 	askers := g.askers.take() // before the state is read: a client may have come with a newer one
 	s, err := g.o.Control.Hosts(ctx, "")
-	switch {
-	case errors.Is(err, ErrNoLists) && g.own == nil:
-		return false, ended{errors.Join(g.fenced, err)}
-	case err != nil:
+	if err != nil {
 		return false, err
 	}
 	if g.fenced != nil && g.otherHost(s) == "" && !g.hasTenure(s) { // a process on this host has taken this one's place

@@ -40,7 +40,6 @@ type world struct {
 	disk       byte
 	away       bool
 	rewritten  bool
-	noLists    bool
 	blocked    bool // nobody listens where gateways say
 }
 
@@ -149,11 +148,9 @@ func (c control) Hosts(ctx context.Context, known string) (*State, error) {
 		for _, e := range c.list.Entries {
 			s.Peers[e.Host] = c.peers[e.ID]
 		}
-		away, noLists, changed := c.away, c.noLists, c.changed
+		away, changed := c.away, c.changed
 		c.mu.Unlock()
 		switch {
-		case noLists:
-			return nil, ErrNoLists
 		case away:
 			return nil, errAway
 		case s.Version != known:
@@ -203,10 +200,8 @@ func (c control) open(_ context.Context, o Opening) (Volume, error) {
 		}
 		if err == nil && !c.away {
 			c.epoch++
-			if c.tenure = (hostlist.Tenure{}); !c.noLists {
-				c.tenure = hostlist.Tenure{Holder: o.Holder, Epoch: uint64(c.epoch)}
-				next = next.Begin(o.Entry, c.tenure, c.rewritten)
-			}
+			c.tenure = hostlist.Tenure{Holder: o.Holder, Epoch: uint64(c.epoch)}
+			next = next.Begin(o.Entry, c.tenure, c.rewritten)
 			c.rewritten = false
 			c.writer, v.epoch, v.memory = v, c.epoch, c.disk
 		}

@@ -77,7 +77,7 @@ func mutations() []mutate.Mutation {
 func keyMutations() []mutate.Mutation {
 	return []mutate.Mutation{
 		one("each checkpoint has the keys", "layout/merge.go", "cmp.Or(m.keys, m.old.Keys)", "m.keys"),
-		one("a rewrap changes the keys", "layout/merge.go", "Keys: cmp.Or(m.keys,", "Keys: cmp.Or(nil,"),
+		one("a rewrap changes the keys", "layout/merge.go", "cmp.Or(m.keys,", "cmp.Or(nil,"),
 		one("a rewrap waits for its second copy", "keys.go", "copied > before", "copied+before > 0"),
 		one("the checkpoint's keys count", "keys.go", "newKeyring(top.Keys,",
 			"newKeyring(&format.Keys{WrappedKeys: e.Wrapped, Firsts: top.Keys.Firsts},"),

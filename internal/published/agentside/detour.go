@@ -95,7 +95,7 @@ func (r *routes) dialPeer(ctx context.Context, p openapi.ProxyPeer, c nbdproxy.C
 	if err == nil {
 		err = u.Relay(ctx, config, c)
 	}
-	if err == nil || isRefusal(err) { // a proxy of 0.9.0 refuses
+	if err == nil || isRefusal(err) { // a refusal is an answer, too
 		r.metPeer.Store(true)
 	}
 	return u, err

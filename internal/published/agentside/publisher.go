@@ -105,7 +105,7 @@ func (r *routes) identify(conn *tls.ConnectionState) (identity.Principal, error)
 }
 
 func (o *Options) announce(ctx context.Context, a openapi.ProxyAnnouncement) (openapi.ProxyRoutes, error) {
-	ctx = apiclient.Optional(apiclient.WithTimeout(apiclient.Repeatable(ctx), pollTime), "expiring", "nvme")
+	ctx = apiclient.WithTimeout(apiclient.Repeatable(ctx), pollTime)
 	return apicall.Answer[openapi.ProxyRoutes](o.API.AnnounceProxyWithResponse(ctx, o.DaemonID, a))
 }
 

@@ -68,7 +68,7 @@ func Greet(raw net.Conn, cert *tls.Certificate, revocations *identity.TLS, secre
 	_ = conn.SetDeadline(time.Now().Add(setupTime)) // if that fails, so does the read
 	if cert != nil {
 		config := pinnedtls.AnyClient(*cert)
-		config.ClientAuth = tls.RequestClientCert // a proxy of 0.9.0 sends none
+		config.ClientAuth = tls.RequestClientCert // only for revocations; the secret authenticates the proxy
 		conn = bulktls.New(conn, tls.Server, config)
 	}
 	hello, err := readHello(conn, secret)

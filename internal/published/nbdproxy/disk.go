@@ -15,8 +15,7 @@ import (
 // ErrUnmapped means that the gateway has refused a mapping, which therefore has ended permanently.
 var ErrUnmapped = errors.New("the volume is no longer mapped to this host")
 
-// UseMapping makes this a connection for one of a volume's mappings. Gateways and proxies before 0.12.0 refuse that,
-// so they never take such a host for a plain client. It closes the connection if it fails.
+// UseMapping makes this a connection for one of a volume's mappings. It closes the connection if it fails.
 func (u *Upstream) UseMapping(ctx context.Context, volume, id string) error {
 	question := message{option: nbdwire.OptMapping, data: append(nbdwire.AppendData(nil, volume), id...)}
 	return u.within(ctx, serverTime, func() error {

@@ -73,7 +73,7 @@ func (u *Upstream) Reach(ctx context.Context, volume string) error {
 			data:   append(nbdwire.AppendData(nil, []byte(volume)), make([]byte, echoSize)...),
 		}
 		switch reply, err := u.ask(echo, func(message) error { return nil }); {
-		case err != nil, reply.kind == nbdwire.RepAck, reply.kind == nbdwire.RepErrUnsup: // 0.9.0 knows no echo
+		case err != nil, reply.kind == nbdwire.RepAck:
 			return err
 		case reply.kind == nbdwire.RepErrPolicy:
 			return Refusal(reply.data)

@@ -48,7 +48,7 @@ type Roster struct {
 	Dormant []string `json:"dormant,omitempty"`
 	// Disk identifies the disk's contents while the volume is not published; see [Roster.Resume].
 	Disk string `json:"disk,omitempty"`
-	// Mappings belong to active clients. Servers before 0.12.0 would drop them.
+	// Mappings belong to active clients.
 	Mappings []Mapping `json:"mappings,omitempty"`
 }
 

@@ -33,14 +33,14 @@ type Description struct {
 	AckQuorum     int32 `json:"ack_quorum,omitempty"`
 	LogBytes      int64 `json:"log_capacity_bytes,omitempty"`
 
-	// Spec repeats the members above, which releases before 0.11.0 read and write. See [Description.Specification].
+	// Spec has the options that the members above lack. [Description.Specification] returns all of them.
 	Spec spec.Spec `json:"spec,omitzero"`
-	// Parties are the groups of clients for which the volume's group counts. They are nil without a group, and before
-	// 0.12.0.
+	// Parties are the groups of clients for which the volume's group counts. They are nil without a group, and in
+	// descriptions that were stored before 0.12.0.
 	Parties *[]string `json:"parties,omitempty"`
 }
 
-// KnownParties returns Parties. An older release has not recorded them, but a volume without groups of clients had
+// KnownParties returns Parties. A stored description may lack them, but a volume without groups of clients had
 // none. So the hosts' group, which an admin's recovery adds, joins no guests.
 func (d *Description) KnownParties() *[]string {
 	if d.Parties == nil && len(d.Groups) == 0 && d.Spec.Together != "" {
@@ -72,8 +72,14 @@ func Of(v *openapi.Volume) *Description {
 	if v.Protection != nil {
 		d.Parties = v.Protection.Parties
 	}
-	d.Spec = spec.Inheritable(spec.OfVolume(v), spec.Spec{})
-	d.Replicas, d.MinCopies = d.Spec.Replicas, d.Spec.MinCopies
+	rest := spec.Inheritable(spec.OfVolume(v), spec.Spec{})
+	d.Replicas, d.MinCopies = rest.Replicas, rest.MinCopies
+	rest.BlockSizeBytes, rest.Owner, rest.Groups = 0, "", nil
+	rest.MinCopies, rest.Replicas, rest.AckQuorum, rest.LogCapacityBytes = 0, 0, 0, 0
+	if d.Copies > 0 {
+		rest.Copies = 0
+	}
+	d.Spec = rest
 	return d
 }
 

@@ -2,14 +2,16 @@ package description
 
 import (
 	"bytes"
+	"reflect"
 	"testing"
 
+	"github.com/gravenio/graven/internal/volumes/spec"
 	"github.com/gravenio/graven/openapi"
 )
 
 const id = "65301523-2bd1-489b-8f9c-ce50d83878e2"
 
-// What is stored must stay readable: this is the text of the first release with descriptions.
+// What is stored must stay readable: this is the text of a volume without further options.
 const stored = `{"volume_id":"` + id + `","name":"db","size_bytes":4096,"block_size_bytes":512,` +
 	`"cloned_from":{"volume_id":"a","snapshot_id":"b","volume":"base","snapshot":"s"},"owner":"alice","groups":["vms"],` +
 	`"initial_format":2,"replicas":1,"ack_quorum":1,"log_capacity_bytes":67108864}` + "\n"
@@ -24,10 +26,19 @@ func TestText(t *testing.T) {
 			Replicas: []openapi.Replica{{State: openapi.ReplicaPresent}, {State: openapi.ReplicaLearner}},
 		},
 	}
-	want := stored[:len(stored)-2] + `,"spec":{"ack_quorum":1,"block_size_bytes":512,"groups":["vms"],` +
-		`"log_capacity_bytes":67108864,"owner":"alice","replicas":1}}` + "\n" // earlier releases ignore it
-	if got := string(Of(&v).Encode()); got != want {
-		t.Errorf("got  %swant %s", got, want)
+	if got := string(Of(&v).Encode()); got != stored {
+		t.Errorf("got  %swant %s", got, stored)
+	}
+	twice := stored[:len(stored)-2] + `,"spec":{"ack_quorum":1,"block_size_bytes":512,"groups":["vms"],` +
+		`"log_capacity_bytes":67108864,"owner":"alice","replicas":1}}` // as 0.12.0 has stored it
+	for _, text := range []string{stored, twice} {
+		d, err := Decode([]byte(text), id)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, want := d.Specification(), spec.OfVolume(&v); !reflect.DeepEqual(got, want) {
+			t.Errorf("%s has the options %+v, want %+v", text, got, want)
+		}
 	}
 	if _, err := Decode([]byte(stored), "another"); err == nil {
 		t.Error("the description of another volume is accepted")

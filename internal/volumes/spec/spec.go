@@ -46,7 +46,7 @@ func jsonName(f reflect.StructField) string {
 }
 
 // OfVolume returns a volume's present specification. Most options are also other members of the volume. Those have
-// precedence, because servers before 0.11.0 send only them, and operations update only them.
+// precedence, because operations update only them.
 func OfVolume(v *openapi.Volume) Spec {
 	s, protection := v.Spec, cmp.Or(v.Protection, &openapi.Protection{})
 	s.BlockSizeBytes, s.Copies, s.Limits = v.BlockSizeBytes, v.WantedCopies, openapi.SetVolumeLimitsRequest(v.Limits)

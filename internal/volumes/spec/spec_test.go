@@ -37,7 +37,7 @@ func TestEveryMemberIsAnOption(t *testing.T) {
 	walk(reflect.ValueOf(Or(Spec{}, s)))
 }
 
-// Servers hash this text, and a repetition may reach a server of 0.10.0.
+// Servers hash this text, and a repetition may reach a server of another release.
 func TestRequestsKeepTheirEncoding(t *testing.T) {
 	t.Parallel()
 	r := openapi.CreateVolumeRequest{Name: "v"}

@@ -30,7 +30,7 @@ func HintAtPublication(err error, volume string) error {
 	if openapi.IsProblem(err, openapi.ProblemConflict) {
 		return fault.WithHint(err, "`graven volume show %s` shows whether the volume is published, and its clients", volume)
 	}
-	return apicall.OlderServer(err)
+	return err
 }
 
 // Patient returns the context for a request that a server holds while it waits for the gateway of a published volume.

@@ -65,7 +65,7 @@ func (c *Cluster) AwaitHold(ctx context.Context, cloneID string) error {
 			return fault.Mark(fmt.Errorf("volume %s, which must keep the snapshot, is in use or has lost its gateway", from.Volume), ErrInUse)
 		case time.Since(begun) > holdTime:
 			return fault.WithHint(fmt.Errorf("the gateway of volume %s does not keep the snapshot %s for volume %s", from.Volume, from.Snapshot, v.Name),
-				"if that gateway is older than 0.4.0, upgrade and restart it; then `graven volume serve %s` continues", v.Name)
+				"see that gateway's log; then `graven volume serve %s` continues", v.Name)
 		}
 		if err := c.holdHere(ctx, from); err != nil {
 			return err
@@ -115,7 +115,7 @@ func (g *Gateway) tryOrigin(ctx context.Context) (*volume.Origin, error) {
 	}
 	from := now.ClonedFrom
 	if from == nil {
-		return nil, fmt.Errorf("volume %s: the API server is too old for clones: upgrade it", now.Name)
+		return nil, fmt.Errorf("volume %s is no longer a clone", now.Name)
 	}
 	out := &volume.Origin{}
 	out.Volume, _ = format.ParseID(from.VolumeID)

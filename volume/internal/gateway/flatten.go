@@ -93,9 +93,6 @@ func (g *Gateway) unshare(ctx context.Context, o volume.FlattenOptions) (checkpo
 		if err := MayFlatten(&v); err != nil {
 			return "", err
 		}
-		if err := g.agentsKnowFlatten(ctx, v.Name); err != nil {
-			return "", err
-		}
 		checkpoint, err = g.Volume.Flatten(ctx, o)
 		if !errors.Is(err, volume.ErrHasClones) || time.Since(begun) > releaseTime {
 			return checkpoint, explainFlatten(&v, err)
@@ -127,7 +124,7 @@ func (g *Gateway) releaseOrigins(ctx context.Context, checkpoint string, say *fe
 	for {
 		rsp, err := apicall.Checked(g.API.VolumeFlattenedWithResponse(apiclient.Repeatable(ctx), g.Record.VolumeID, r))
 		if err != nil {
-			return apicall.OlderServer(err)
+			return err
 		}
 		if r.EmptiedOrigin = rsp.JSON200.EmptyOrigin; r.EmptiedOrigin == "" {
 			return nil

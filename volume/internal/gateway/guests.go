@@ -127,7 +127,7 @@ func notAttached(v *openapi.Volume) error {
 // findClients looks for the clients of an entry in the lock file of its gateway, which is only on that host.
 func findClients(v *openapi.Volume, e hostlist.Entry, host string) hostlist.Sight {
 	sockets := []string{e.Socket}
-	if e.Socket == "" { // a command has made the entry, or its gateway is of an older release
+	if e.Socket == "" { // a command has made the entry
 		sockets = []string{socket.Default(v.Name), socket.OfUnit(v.Name)}
 	}
 	// A restart of the host has ended all clients, and removed the file. An entry that was kept by an unknown socket may be anywhere.

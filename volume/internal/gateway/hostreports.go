@@ -40,7 +40,8 @@ type hostReporter struct {
 func (r *hostReporter) send(ctx context.Context, report openapi.PublicationReport) (now roster.Roster, ticket string, err error) {
 	report.DaemonID, report.EntryID, report.Gateway, report.Ticket = r.DaemonID, r.EntryID, r.gateway, r.ticket
 	report.Error, _ = r.cutOff.trouble()
-	if ctx = apiclient.Optional(apiclient.Repeatable(ctx), "dormant", "refined"); report.Wait {
+	ctx = apiclient.Repeatable(ctx)
+	if report.Wait {
 		ctx = apiclient.WithTimeout(ctx, ordersTime)
 	}
 	orders, err := apicall.Answer[openapi.PublicationOrders](
@@ -64,7 +65,6 @@ func (r *hostReporter) send(ctx context.Context, report openapi.PublicationRepor
 // The report has the agent's watermark, since it may reach a rolled back etcd before any heartbeat. The gateway would
 // take outdated clients from there, and later report them as those of a gateway that has outlasted the rollback.
 func (r *hostReporter) insist(ctx context.Context) (roster.Roster, error) {
-	ctx = apiclient.Optional(ctx, "etcd_mark")
 	for r.ticket = ""; ; { // without clients, the gateway has nothing to tell a restored etcd
 		now, ticket, err := r.send(ctx, openapi.PublicationReport{EtcdMark: r.Watermark})
 		if r.ticket = ticket; err == nil || wait.Sleep(ctx, reportPause) != nil {
@@ -82,7 +82,7 @@ func (r *hostReporter) awaitEnd(ctx context.Context) {
 
 func (r *hostReporter) propose(ctx context.Context, known int64, action roster.Action, client string) (roster.Roster, error) {
 	report := openapi.PublicationReport{Known: known, Change: &openapi.ClientChange{Action: openapi.ClientAction(action), Client: client}}
-	switch action { // a server of 0.9.0 keeps no dormant clients, and does the plain action
+	switch action { // the API has these actions as refinements of the plain ones
 	case "":
 		report.Change = nil
 	case roster.Suspend:

@@ -141,7 +141,7 @@ func (g *Gateway) correctKeys(ctx context.Context, record *openapi.Volume) error
 		return InUsef("volume %s is getting another master key", record.Name)
 	}
 	defer g.wrapping.Unlock()
-	if err := g.correctPlaintext(ctx, record); err != nil { // the request may have reached an older server
+	if err := g.correctPlaintext(ctx, record); err != nil {
 		g.Logger.Info("the volume's record does not say whether it has plain blocks until the next open", "err", err)
 	}
 	stored := openapi.WrappedKeys(g.Volume.WrappedKeys())

@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume"
 )
@@ -99,7 +98,7 @@ func (c meteredClient) RenewLog(
 ) (*http.Response, error) {
 	return c.meter.report(func(a *openapi.GuestActivity) (*http.Response, error) {
 		body.Guest = a
-		return c.ClientInterface.RenewLog(apiclient.Optional(ctx, "guest"), log, body, edit...)
+		return c.ClientInterface.RenewLog(ctx, log, body, edit...)
 	})
 }
 
@@ -109,6 +108,6 @@ func (c meteredClient) CloseLog(
 ) (*http.Response, error) {
 	return c.meter.report(func(a *openapi.GuestActivity) (*http.Response, error) {
 		body.Guest = a
-		return c.ClientInterface.CloseLog(apiclient.Optional(ctx, "guest"), log, body, edit...)
+		return c.ClientInterface.CloseLog(ctx, log, body, edit...)
 	})
 }

@@ -13,8 +13,8 @@ import (
 )
 
 // A gateway checks its list of copies every originsEvery, and asks for the copies of an origin when
-// the list says that the origin was deleted. It also asks every originsAgain: servers of older
-// releases don't report the deletion, and a request may have failed.
+// the list says that the origin was deleted. It also asks every originsAgain: a request may have
+// failed.
 const (
 	originsEvery = 2 * time.Second
 	originsAgain = 5 * time.Minute

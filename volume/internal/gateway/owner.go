@@ -9,7 +9,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/wait"
@@ -150,7 +149,7 @@ func (c servingClient) OpenLog(ctx context.Context, log openapi.LogRef, params *
 		body.TakesJobs = &c.kinds
 	}
 	body.Holder, body.TenureEpoch = c.as.Holder, int64(c.as.TenureEpoch)
-	return c.ClientInterface.OpenLog(apiclient.Optional(ctx, "takes_jobs", "holder", "tenure_epoch"), log, params, body, edit...)
+	return c.ClientInterface.OpenLog(ctx, log, params, body, edit...)
 }
 
 // logAPI returns the client with which the gateway opens its log.

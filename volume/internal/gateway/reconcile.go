@@ -19,9 +19,6 @@ import (
 // ErrOutdated means that a volume's store contradicts the records of a restored etcd.
 var ErrOutdated = errors.New("the volume's record is outdated")
 
-// ErrOlderServer means that the API server that has answered can't reconcile volumes.
-var ErrOlderServer = errors.New("the API server is older than 0.9.0")
-
 // RefuseDifferences returns an error of the kind [ErrOutdated] if a volume has a difference of one of these kinds.
 func RefuseDifferences(v *openapi.Volume, kinds ...openapi.DifferenceKind) error {
 	for _, d := range v.Differences {
@@ -76,7 +73,7 @@ func (g *Gateway) checkRestored(ctx context.Context) error {
 		return nil
 	}
 	now, err := g.reconcile(ctx)
-	if err == nil || errors.Is(err, ErrOlderServer) && g.o.Mode == serve { // a gateway tries again while it serves
+	if err == nil {
 		err = g.refuseWrongDisk(&now)
 	}
 	if err != nil {
@@ -132,9 +129,6 @@ func (c *Cluster) Reconcile(ctx context.Context, v *openapi.Volume, store object
 func (c *Cluster) SendFindings(ctx context.Context, v *openapi.Volume, found openapi.ReconcileVolumeRequest) (openapi.Volume, error) {
 	now, err := apicall.Answer[openapi.Volume](
 		c.API.ReconcileVolumeWithResponse(apiclient.Repeatable(ctx), v.VolumeID, found))
-	if openapi.IsProblem(err, openapi.ProblemNotFound) {
-		return *v, fault.Mark(apicall.OlderServer(err), ErrOlderServer)
-	}
 	if err != nil {
 		return *v, err
 	}

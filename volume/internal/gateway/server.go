@@ -181,9 +181,9 @@ func (s *Server) remember(m serving.Memory) {
 	}
 }
 
-// noteBlockSize tells the keepers of this host's disks the block size. If an older server has answered, they keep the block size that they know.
+// noteBlockSize tells the keepers of this host's disks the block size.
 func (s *Server) noteBlockSize(v *openapi.Volume) error {
-	if v.BlockSizeBytes == 0 || v.BlockSizeBytes == s.at.lock.Last(v.VolumeID).BlockSize {
+	if v.BlockSizeBytes == s.at.lock.Last(v.VolumeID).BlockSize {
 		return nil
 	}
 	return s.at.lock.Update(v.VolumeID, func(r *socket.Record) { r.BlockSize = v.BlockSizeBytes })

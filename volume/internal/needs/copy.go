@@ -11,7 +11,8 @@ import (
 // Reported is how far a volume had come when its gateway last reported. A number is zero if there is no such object.
 type Reported struct {
 	Checkpoint, Segment format.Number
-	// NoSegment says that the gateway is of a release that does not report its segments. Then the copy must have those before its own newest segment.
+	// NoSegment says that the stored report names no segment. Then the copy must have those before its own newest
+	// segment.
 	NoSegment bool
 }
 

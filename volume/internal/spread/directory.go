@@ -150,7 +150,7 @@ func (d *directory) create(ctx context.Context, fullDisks []format.ID) error {
 		}
 		placed := stateOf(state, s.opts.Volume, id)
 		if placed == nil {
-			return errors.New(cmp.Or(state.NoDisk, "the API server is older than 0.9.0"))
+			return errors.New(cmp.Or(state.NoDisk, "the API server has placed no new part"))
 		}
 		p := s.own.newPart(id, placed)
 		if err := p.begin(ctx, true); err != nil {

@@ -125,7 +125,7 @@ func (f *family) unlisted() []*part {
 // survey lists the parts that were never listed. It returns when that has ended or failed, or as soon as enough returns true.
 func (f *family) survey(ctx context.Context, enough func() bool) {
 	for _, p := range f.unlisted() {
-		if p.id != partid.First || f == f.store.own { // an older agent lists no origin for a clone
+		if p.id != partid.First || f == f.store.own { // an origin's first part is read without a listing
 			f.startSurvey(p)
 		}
 	}

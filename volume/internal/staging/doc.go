@@ -22,10 +22,4 @@
 //     stage, so they wait for the open, and take the recorded pieces from the gateway's memory.
 //
 // # What it assumes
-//
-// The volume has format 3, which keeps the gateways and agents of earlier releases away.
-//
-// # Concurrency
-//
-// A [Stage] may be called from any goroutine, for several pieces at a time.
 package staging
