@@ -117,6 +117,7 @@ func TestMapIsNoCheckpoint(t *testing.T) {
 		v := d.open()
 		for i := range 3 {
 			d.change(v, i)
+			synctest.Wait() // a second copy that is stored after its deletion stays until the next sweep
 		}
 		time.Sleep(time.Minute)
 		kill(v)

@@ -141,9 +141,10 @@ func TestUpgradedVolumeGoesOn(t *testing.T) {
 	t.Parallel()
 	forReleased(t, func(t *testing.T, d *disk, want func(*Volume)) {
 		t.Helper()
+		d.edit = func(o *Options) { o.Store, o.CheckpointSegments = d.store, 1 }
 		v := d.open()
 		id := take(t, v, "upgraded")
-		kill(v) // only the log has the snapshot
+		kill(v)
 		v = d.open()
 		d.write(v, 77, 0, 6<<18)
 		checkpoint(t, v)
@@ -172,7 +173,7 @@ func TestRecoveryUpgrades(t *testing.T) {
 	t.Parallel()
 	forReleased(t, func(t *testing.T, d *disk, _ func(*Volume)) {
 		t.Helper()
-		d.log = newRingLog(len(d.log.ring))
+		d.log, d.edit = newRingLog(len(d.log.ring)), func(o *Options) { o.CheckpointSegments = 1 }
 		d.recoverDisk("")
 		if got := d.storedVersion(); got != format.Version3 {
 			t.Errorf("the recovered volume has format %d", got)

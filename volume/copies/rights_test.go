@@ -98,7 +98,11 @@ func TestAcceptedGrants(t *testing.T) {
 	d := withCopy(t)
 	p := newPlane(t, 'a')
 	name, b := object(t, format.KindSegment, 1, 3)
-	used, other := p.grant(t, ownedBy("", "alice", 1, 10)), p.grant(t, func(c *grant.StoreClaims) { c.Read = []string{newID()} })
+	another := func(c *grant.StoreClaims) {
+		ownedBy("", "alice", 1, 10)(c)
+		c.Read = []string{newID()}
+	}
+	used, other := p.grant(t, ownedBy("", "alice", 1, 10)), p.grant(t, another)
 	c := serve(t, d, Guarded(d, p.trust))
 	c.SetGrant(used)
 	if err := c.Put(t.Context(), name, b); err != nil {
@@ -122,13 +126,13 @@ func TestAcceptedGrants(t *testing.T) {
 	if err := c.Put(t.Context(), name, b); !errors.Is(err, ErrRights) {
 		t.Errorf("an unknown one: %v", err)
 	}
-	c.SetGrant(p.grant(t, nil))
+	c.SetGrant(p.grant(t, another))
 	if err := c.Put(t.Context(), name, b); !errors.Is(err, ErrRights) {
 		t.Errorf("a retired key: %v", err)
 	}
 	p.ring = grant.Ring{Keys: p.ring.Retired}
 	for range maxGrants + 5 {
-		c.SetGrant(p.grant(t, func(c *grant.StoreClaims) { c.Read = []string{newID()} }))
+		c.SetGrant(p.grant(t, another))
 		if err := c.Delete(t.Context(), name); err != nil {
 			t.Fatal(err)
 		}

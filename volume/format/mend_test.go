@@ -23,6 +23,7 @@ func TestMend(t *testing.T) {
 			}
 		}
 		whole, _ := b.Finish()
+		whole = inVersion(t, of.version, whole, name)
 		block := func(i int) int { return int(BlockOffset(of.version, of.kind, MaxBlocks, i)) + 100 }
 		flipped := func(places ...int) []byte {
 			c := bytes.Clone(whole)

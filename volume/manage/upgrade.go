@@ -27,7 +27,10 @@ func (m *Manager) UpgradeTo(ctx context.Context, name string, version int) (_ *U
 	if version != format.Version2 && version != format.Version3 {
 		return nil, fault.Invalidf("the format must be 2 or 3, not %d", version)
 	}
-	request := openapi.JobRequest{Kind: openapi.JobUpgrade, Volume: name, FormatVersion: int32(version)}
+	request := openapi.JobRequest{Kind: openapi.JobUpgrade, Volume: name}
+	if version == format.Version3 { // 2 is the default, and only an equal request continues a waiting job
+		request.FormatVersion = format.Version3
+	}
 	r := &UpgradeResult{}
 	c := m.begin()
 	err = m.do(ctx, c, operation{

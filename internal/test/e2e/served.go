@@ -101,9 +101,3 @@ func StartS3(t *testing.T) *miniotest.Server {
 	}
 	return s3
 }
-
-// KeepFormat2 has an older gateway serve a new volume first, so that older releases can read the volume.
-func (s *Site) KeepFormat2(name string) {
-	s.T.Helper()
-	s.ServeAs(ReleasedProgram(s.T, BeforeStages), name, filepath.Join(s.Dir(), "first.sock")).Stop()
-}

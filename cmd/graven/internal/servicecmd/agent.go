@@ -39,7 +39,7 @@ func NewAgentFlags() AgentFlags {
 	return AgentFlags{Pool: agent.DefaultPoolSize, recovered: agent.DefaultRecoverBytes, scrubRate: agent.DefaultScrubRate, createRate: agent.DefaultCreateRate}
 }
 
-const thinHelp = "make a pool in a file thin, permanently: only open logs take their space; this restricts downgrades"
+const thinHelp = "make a pool in a file thin, permanently: only open logs take their space"
 
 // Register adds the flags. All are settings.
 func (fl *AgentFlags) Register(f *pflag.FlagSet) {

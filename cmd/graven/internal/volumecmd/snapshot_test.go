@@ -138,7 +138,7 @@ func TestSnapshotErrors(t *testing.T) {
 		}
 	}
 	old.problem = openapi.ProblemConflict
-	if _, said := old.graven(t, "volume", "snapshot", "create", "v1@a"); !strings.Contains(said, "`graven volume upgrade v1`") {
+	if _, said := old.graven(t, "volume", "snapshot", "create", "v1@a"); !strings.Contains(said, "upgrade its gateway") {
 		t.Errorf("a volume of an old format: %s", said)
 	}
 	full := newSnapshotServer()

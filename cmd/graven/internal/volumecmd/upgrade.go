@@ -30,7 +30,10 @@ idle. No data is moved, and the upgrade takes a moment.`,
 			return err
 		}
 		if job.noWait {
-			request := openapi.JobRequest{Kind: openapi.JobUpgrade, Volume: args[0], FormatVersion: *version}
+			request := openapi.JobRequest{Kind: openapi.JobUpgrade, Volume: args[0]}
+			if *version != 2 { // the default of the job
+				request.FormatVersion = *version
+			}
 			return job.leave(cmd.Context(), a, request)
 		}
 		m, err := a.Volumes(transport)

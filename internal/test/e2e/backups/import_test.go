@@ -17,9 +17,9 @@ import (
 )
 
 // refuses checks that no gateway serves a volume, and returns what it says.
-func refuses(m *e2e.Imports, program, name string) string {
+func refuses(m *e2e.Imports, name string) string {
 	m.T.Helper()
-	p := e2e.StartProgram(m.T, nil, program, m.Args("serve "+name+" --socket "+filepath.Join(m.Dir, "sock"))...)
+	p := e2e.Start(m.T, nil, m.Args("serve "+name+" --socket "+filepath.Join(m.Dir, "sock"))...)
 	await.Until(m.T, p.Stderr, func() bool {
 		return strings.Contains(p.Stderr(), "error: ") || strings.Contains(p.Stdout(), "is ready")
 	})
@@ -71,7 +71,7 @@ func TestUnfinishedImport(t *testing.T) {
 			awaitIdle(m, "halved")
 			said = string(m.Must("show halved"))
 		}
-		if said += refuses(m, "graven", "halved"); strings.Count(said, "`graven volume snapshot rollback halved@mon`") != 2 {
+		if said += refuses(m, "halved"); strings.Count(said, "`graven volume snapshot rollback halved@mon`") != 2 {
 			t.Errorf("after %v: %s", how, said)
 		}
 	}
@@ -89,7 +89,7 @@ func TestUnfinishedImport(t *testing.T) {
 
 	cutShort(m, "import halved --yes", mon[:6<<20], syscall.SIGKILL)
 	awaitIdle(m, "halved")
-	m.Must(regexp.MustCompile("`graven volume (snapshot rollback .*?)`").FindStringSubmatch(refuses(m, "graven", "halved"))[1] + " --yes")
+	m.Must(regexp.MustCompile("`graven volume (snapshot rollback .*?)`").FindStringSubmatch(refuses(m, "halved"))[1] + " --yes")
 	m.Has("halved", tue)
 	if n := m.Volume("halved").SnapshotCount; n != 2 {
 		t.Errorf("%d snapshots are left, want mon and tue", n)
@@ -99,34 +99,13 @@ func TestUnfinishedImport(t *testing.T) {
 	m.Run(nil, "show unfilled", 1, "unfilled")
 	cutShort(m, "create unfilled --from -", mon[:6<<20], syscall.SIGKILL)
 	awaitIdle(m, "unfilled")
-	refuses(m, "graven", "unfilled")
+	refuses(m, "unfilled")
 	cutShort(m, "create unfilled --from -", mon[:6<<20], syscall.SIGKILL)
 	m.Run(mon, "create unfilled --from -", 0)
 	m.Run(tue, "create unfilled --from -", 1, "choose another name")
 	m.Has("unfilled", mon)
 	cutShort(m, "create abandoned --from -", mon[:6<<20], syscall.SIGKILL)
 	m.Must("rm abandoned --yes")
-}
-
-// The last release reads exports without --checked, and this one reads its exports. Its gateways don't get a disk with a part of an import.
-func TestImportBesideReleased(t *testing.T) {
-	m := e2e.NewImports(t, e2e.LongLease)
-	old := e2e.ReleasedProgram(t, e2e.BeforeGuard)
-	m.Must("create v1 --size 8MiB")
-	m.Day("v1", "mon", 1, 8<<20)
-	tue := m.Day("v1", "tue", 2, 8<<20)
-	e2e.Output(t, old, m.Args("create copy --from "+m.File("mon", m.Must("export v1@mon")))...)
-	increment := []byte(e2e.Output(t, old, m.Args("export v1@tue --from mon")...))
-	if !bytes.Equal(increment, m.Must("export v1@tue --from mon")) {
-		t.Error("the releases write different exports")
-	}
-	cutShort(m, "import copy", increment[:6<<20], 0)
-	refuses(m, old, "copy")
-	m.Run(increment, "import copy", 0, "warning")
-	m.Must("snapshot rm copy@tue")
-	cutShort(m, "import copy --rollback", increment[:6<<20], 0)
-	e2e.Output(t, old, m.Args("import copy --rollback "+m.File("tue", increment))...)
-	m.Has("copy", tue)
 }
 
 // An image that a guest writes to, and a damaged export, are refused before the volume is changed.

@@ -46,17 +46,13 @@ func TestCopyMovesUnderLoad(t *testing.T) {
 	h.CompareStored()
 }
 
-// The old hosts run a release that does not balance, so its agents carry out the moves.
 func TestNewHostGetsItsShare(t *testing.T) {
 	e2e.Long(t)
 	h := &e2e.CopiesSite{VolumeSite: &e2e.VolumeSite{Site: e2e.NewSite(t, e2e.LongLease, 0)}}
 	for range 3 {
-		a := h.StartAgent(true, "--pool-size", "640MiB", "--store-size", "128MiB")
-		h.Up()
-		h.OK(a.Stop())
-		a.Use(e2e.ReleasedProgram(t, e2e.BeforeJobs))
-		h.OK(a.Start())
+		h.StartAgent(true, "--pool-size", "640MiB", "--store-size", "128MiB")
 	}
+	h.Up()
 	h.Until("the disks are known", func() bool { return len(h.Disks()) == 3 })
 	image, data := filepath.Join(t.TempDir(), "disk.raw"), make([]byte, 5<<20)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(data)

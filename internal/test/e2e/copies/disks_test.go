@@ -72,27 +72,6 @@ func TestSeveralDisksInAnAgent(t *testing.T) {
 	h.Graven("volume", "check", "v1")
 }
 
-func TestSecondDiskWaitsForTheLastServer(t *testing.T) {
-	h := newEmptySpreadSite(t, e2e.LongLease, 32)
-	old := h.Servers()[1]
-	h.Serves(old, e2e.ReleasedProgram(t, e2e.BeforeJobs))
-	h.StartAgent(true, "--store-dir", h.Disk("d1")+"b")
-	h.addHost()
-	h.StartAgent(false)
-	h.Up()
-	h.Until("the first disks are known", func() bool { return len(h.Disks()) == 2 })
-	h.Graven("volume", "create", "v1", "--size", "32MiB", "--capacity", "64MiB")
-	h.Serve()
-	h.write()
-	disks := func() int { return len(h.Show().Daemon("d1").Disks) }
-	if disks() > 1 || !old.Running() {
-		t.Fatalf("%d disks; the older server runs: %v", disks(), old.Running())
-	}
-	h.Serves(old, disk.Tool(t, "graven"))
-	await.Within(t, e2e.TendPatience, func() string { return h.Graven("df") }, func() bool { return disks() == 2 })
-	h.verify()
-}
-
 // No gateway serves the volume, and the agent of the missing disk keeps running.
 func TestIdleVolumeLeavesAnUnmountedDisk(t *testing.T) {
 	e2e.Long(t)

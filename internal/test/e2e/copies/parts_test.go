@@ -35,15 +35,6 @@ func newSpreadSite(t *testing.T, lease time.Duration, copies int, fill float64, 
 	return h
 }
 
-// newSpreadSiteOfFormat2 is for tests with older releases.
-func newSpreadSiteOfFormat2(t *testing.T, fill float64) *spreadSite {
-	t.Helper()
-	h := newIdleSpreadSite(t, e2e.LongLease, 2, fill)
-	h.KeepFormat2("v1")
-	h.Serve()
-	return h
-}
-
 func newIdleSpreadSite(t *testing.T, lease time.Duration, copies int, fill float64, create ...string) *spreadSite {
 	t.Helper()
 	h := newEmptySpreadSite(t, lease, int(float64(6**partDisk)*fill/float64(copies)))
@@ -248,36 +239,6 @@ func TestPartsOnFullDisks(t *testing.T) {
 	if out, err := qemu("read -P 7 %dM %[1]dM", written/2); err != nil {
 		t.Fatal(out)
 	}
-}
-
-func TestPartsStopOlderReleases(t *testing.T) {
-	h := newSpreadSiteOfFormat2(t, 0.15)
-	old := e2e.ReleasedProgram(t, e2e.BeforeJobs)
-	use := func(id, program string) {
-		a := h.Agent(id)
-		h.OK(a.Stop())
-		a.Use(program)
-		h.OK(a.Start())
-		h.Until("the disks are back", func() bool { return len(h.Disks()) == 6 })
-	}
-	h.write()
-	h.Graven("volume", "snapshot", "create", "v1@s")
-	h.Graven("volume", "create", "c1", "--from", "v1@s", "--capacity", "64MiB")
-	socket := filepath.Join(t.TempDir(), "old")
-	for _, args := range [][]string{
-		{"serve", "v1", "--takeover", "--socket", socket}, {"serve", "c1", "--socket", socket}, {"check", "v1"}, {"check", "c1"},
-	} {
-		p := e2e.StartProgram(t, nil, old, slices.Concat([]string{"volume"}, args, []string{"--api", h.API})...)
-		if status := p.Exit(t); status == 0 || !strings.Contains(p.Stderr(), "upgrade it to 0.9.0") {
-			t.Errorf("%s: exit status %d\n%s", args, status, p.Stderr())
-		}
-	}
-	for _, c := range h.volume().Parts[1].Copies {
-		use(c.DaemonID, old)
-	}
-	h.verify()
-	h.awaitHealthy()
-	h.Graven("volume", "check", "c1")
 }
 
 // A recovery gives up a part that is away, and finds it when it returns. Then a part is lost permanently.

@@ -19,7 +19,7 @@ func (h *spreadSite) setPartSize(size string) {
 }
 
 func TestVolumeReturnsToOnePart(t *testing.T) {
-	h := newSpreadSiteOfFormat2(t, 0.1)
+	h := newSpreadSite(t, e2e.LongLease, 2, 0.1)
 	h.write()
 	h.awaitHealthy()
 	h.EndGateway()
@@ -27,7 +27,9 @@ func TestVolumeReturnsToOnePart(t *testing.T) {
 	for _, store := range []string{t.TempDir(), "cluster://"} {
 		h.Graven("volume", "move", "v1", "--store", store)
 	}
-	h.Program = e2e.ReleasedProgram(t, e2e.BeforeJobs)
+	if parts := h.volume().Parts; len(parts) > 1 {
+		t.Errorf("the volume has %d parts", len(parts))
+	}
 	h.Serve()
 	h.verify()
 }

@@ -215,53 +215,6 @@ func TestAgentFollowsItsSettingForNVMe(t *testing.T) {
 	}
 }
 
-// Servers of 0.11.0 would drop the mapping, and its gateways would admit the host as a plain client.
-func TestMappingsBesideTheLastRelease(t *testing.T) {
-	h := withNVMe(e2e.NewPublishedSite(t, e2e.LongLease))
-	old, server := e2e.ReleasedProgram(t, "0.11.0"), h.Servers()[0]
-	refused := func(text string) {
-		t.Helper()
-		_, said, status := e2e.Run(t, nil, "volume", "map", "v1", "h7", "--host-nqn", hostNQN, "--api", h.API)
-		if status == 0 || !strings.Contains(said, text) {
-			t.Errorf("exit status %d, want a failure with %q: %s", status, text, said)
-		}
-	}
-	for _, srv := range h.Servers() {
-		h.Serves(srv, old)
-	}
-	refused("too old")
-	h.Graven("volume", "publish", "v1") // the agents announce themselves without their listeners
-	c := connectTo(h.PublishedSite, 0)
-	h.OK(c.Put(0, 1))
-	c.Disconnect()
-	for _, srv := range h.Servers() {
-		h.Serves(srv, disk.Tool(t, "graven"))
-	}
-
-	a := h.StartAgent(false)
-	h.OK(a.Stop())
-	a.Use(old)
-	h.OK(a.Start())
-	h.Up()
-	refused("first upgrade agent " + a.ID)
-	h.OK(a.Stop())
-	a.Use(disk.Tool(t, "graven"))
-	h.OK(a.Start())
-	h.Up()
-
-	d := h.mapped()
-	h.writeOn(d, 0)
-	if out := e2e.Output(t, old, "volume", "clients", "v1", "--api", h.API); !strings.Contains(out, "h7") {
-		t.Errorf("the command of 0.11.0 shows:\n%s", out)
-	}
-	h.OK(server.Stop())
-	server.Use(old)
-	h.OK(server.Start())
-	h.Until("the older server refuses the records", func() bool {
-		return strings.Contains(e2e.TextOf(t, server.Log()), "/graven/cluster has schema version")
-	})
-}
-
 // Two of the paths reach the gateway by TLS.
 func TestMappedVolumeInAClusterWithCertificates(t *testing.T) {
 	e2e.Long(t)

@@ -182,31 +182,3 @@ func TestPublicationOutlastsARestore(t *testing.T) {
 		t.Errorf("%d, %v", got, err)
 	}
 }
-
-func TestPublicationStopsAReleaseWithoutPublications(t *testing.T) {
-	h := e2e.NewPublishedSite(t, e2e.LongLease)
-	h.KeepFormat2("v1")
-	old, second := e2e.ReleasedProgram(t, e2e.BeforeJobs), h.Servers()[1]
-	h.Serves(second, old)
-	h.API = h.URLs()[0]
-	h.Until("the older server is known", func() bool {
-		_, errs, status := e2e.Run(t, nil, "volume", "publish", "v1", "--api", h.API)
-		if status == 0 {
-			t.Fatal("the volume was published beside an older server")
-		}
-		return strings.Contains(errs, "upgrade them first")
-	})
-	h.Serves(second, disk.Tool(t, "graven"))
-	h.Graven("volume", "publish", "v1")
-	c := connectTo(h, 0)
-	for _, args := range [][]string{{"takeover", "v1"}, {"serve", "v1", "--takeover", "--socket", filepath.Join(t.TempDir(), "s")}, {"rm", "v1", "--yes"}} {
-		if p := e2e.StartProgram(t, nil, old, slices.Concat([]string{"volume"}, args, []string{"--api", h.API})...); p.Exit(t) == 0 {
-			t.Errorf("%s has succeeded:\n%s", args, p.Stdout())
-		}
-	}
-	h.OK(c.Put(0, 1))
-	h.RefusesKey(second, old, "/graven/hosts/"+h.Volume().VolumeID)
-	c.Disconnect()
-	h.Graven("volume", "unpublish", "v1")
-	h.Serves(second, old)
-}

@@ -58,7 +58,7 @@ func TestReleasedData(t *testing.T) {
 			for i := range 4 {
 				e2e.Must(t, "pool", "check", filepath.Join(r.dir, "data", fmt.Sprint("d", i+1)))
 			}
-			if version == lastFormats() || version == e2e.FirstVolumes {
+			if version == lastFormats() {
 				r.goBack(version, logs)
 			}
 		})

@@ -8,11 +8,9 @@ import (
 	"github.com/gravenio/graven/internal/test/e2e"
 )
 
-// 0.10.0 has not recorded which volumes have plain blocks, and its flatten has kept them. It reads what today's flatten
-// makes of them.
+// The data of 0.10.0 does not say which volumes have plain blocks, and its flatten has kept them.
 func TestPlaintextOfReleased(t *testing.T) {
 	e2e.Long(t)
-	old := e2e.ReleasedProgram(t, e2e.FirstEncryption)
 	r := openProtection(t, filepath.Join(protectionArchives, e2e.FirstEncryption+".tar.gz"))
 	awaitPlaintext := func(name, want string) {
 		t.Helper()
@@ -27,9 +25,6 @@ func TestPlaintextOfReleased(t *testing.T) {
 		awaitPlaintext(name, "none")
 	}
 
-	r.ok(r.Stop())
-	r.program = old
-	r.start(3)
 	for _, name := range []string{"flat", "mixed"} {
 		r.has(name, name)
 		r.has(name+"@own", name+"@own")

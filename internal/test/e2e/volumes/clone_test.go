@@ -10,10 +10,9 @@ import (
 	"github.com/gravenio/graven/openapi"
 )
 
-// A clone that was made by REST from an idle volume waits for its snapshot. No command takes that away, also not one of the release before.
+// A clone that was made by REST from an idle volume waits for its snapshot. No command takes that away.
 func TestWaitingCloneKeepsItsSnapshot(t *testing.T) {
 	e2e.Long(t)
-	old := e2e.ReleasedProgram(t, e2e.BeforeGuard)
 	c := e2e.VolumeCluster(t, e2e.LongLease)
 	api, err := openapi.NewClientWithResponses(c.API)
 	if err != nil {
@@ -50,11 +49,6 @@ func TestWaitingCloneKeepsItsSnapshot(t *testing.T) {
 	isWhole("c1")
 
 	clone("c2", "tuesday")
-	p := e2e.StartProgram(t, nil, old, "volume", "snapshot", "rm", "v1@tuesday", "--api", c.API)
-	if p.Exit(t) != e2e.ExitFailed || !strings.Contains(p.Stderr(), "`graven volume serve c2`") {
-		t.Errorf("the release before deletes the snapshot:\n%s%s", p.Stdout(), p.Stderr())
-	}
-	e2e.Output(t, old, "volume", "create", "c3", "--from", "v1@tuesday", "--capacity", "64MiB", "--api", c.API) // it keeps the snapshot for both
-	e2e.Output(t, old, "volume", "snapshot", "rm", "v1@tuesday", "--api", c.API)
+	volume("snapshot", "rm", "v1@tuesday")
 	isWhole("c2")
 }

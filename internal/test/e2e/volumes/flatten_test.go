@@ -13,26 +13,15 @@ import (
 	"github.com/gravenio/graven/internal/test/testseed"
 )
 
-// beforeFlatten is the last release that can't flatten a clone.
-const beforeFlatten = "0.8.0"
-
-// The command flattens a clone. An older gateway serves the partly flattened and the flattened
-// volume, and the older check accepts the result.
+// The command flattens a clone. A gateway serves the partly flattened and the flattened volume.
 func TestVolumeFlatten(t *testing.T) {
 	e2e.Long(t)
-	older := e2e.ReleasedProgram(t, beforeFlatten)
 	h := e2e.NewVolumeSite(t, e2e.ShortLease, rand.New(rand.NewPCG(testseed.New(t), 0)))
-	h.Program, h.Turns = older, 1 // an interrupted command records what it has copied
+	h.Turns = 1 // an interrupted command records what it has copied
 	h.FlattenClone()
 	h.More()
 	h.CompareDisk(slices.Concat(h.Areas, []nbdload.Sectors{h.Filled})...)
-	e2e.Output(t, older, "volume", "check", "v1", "--api", h.API)
-
-	h.ReplaceByClone()
-	h.Serve()
-	if _, stderr, status := e2e.Run(t, nil, "volume", "flatten", "v1", "--api", h.API); status != e2e.ExitFailed || !strings.Contains(stderr, "upgrade") {
-		t.Errorf("with an older gateway: exit status %d: %s", status, stderr)
-	}
+	h.Graven("volume", "check", "v1")
 }
 
 // A clone in a folder is flattened under load while its gateways are killed, and is then moved.

@@ -14,41 +14,18 @@ import (
 	"github.com/gravenio/graven/volume/copies"
 )
 
-// With TLS, an older agent stops a flatten until it is upgraded. Then each agent gives the copied
-// objects to a clone of a snapshot from before the flatten.
-func TestFlattenAndOlderAgent(t *testing.T) {
+// With TLS, each agent gives the copied objects to a clone of a snapshot from before the flatten.
+func TestFlattenWithTLS(t *testing.T) {
 	e2e.Long(t)
-	older := e2e.ReleasedProgram(t, beforeFlatten)
 	c := e2e.StartDev(t, t.TempDir(), "--tls", "--pool-size", "512MiB")
 	f := &cloneChain{t: t, flags: c.As("admin"), content: e2e.RandomBytes(1, 1<<20)}
-	dir, disk, certificates := t.TempDir(), t.TempDir(), filepath.Join(c.Data, "tls")
+	dir := t.TempDir()
 	e2e.WriteFile(t, filepath.Join(dir, "image"), string(f.content))
 	f.run("volume", "create", "v1", "--from", filepath.Join(dir, "image"), "--capacity", "64MiB", "--store", "cluster://")
 	f.run("volume", "snapshot", "create", "v1@s")
 	f.run("volume", "create", "v2", "--from", "v1@s", "--capacity", "64MiB")
 	f.run("volume", "snapshot", "create", "v2@before")
 
-	e2e.Must(t, "ca", "issue", "daemon", "late", "--dir", certificates, "--out", certificates, "--host", "127.0.0.1")
-	e2e.Output(t, older, "store", "format", disk)
-	join := func(program string, isOlder bool) *e2e.Process {
-		p := e2e.StartProgram(t, nil, program, slices.Concat([]string{
-			"agent", "--id", "late", "--dir", filepath.Join(dir, "agent"), "--pool-size", e2e.SmallPool, "--store-dir", disk, "--store-listen", "127.0.0.1:0",
-		}, c.As("late"))...)
-		p.Await(t, "registered")
-		await.Until(t, p.Stderr, func() bool {
-			d, err := c.Show().TryDaemon("late")
-			return err == nil && d.Store != nil && strings.Contains(d.Version, beforeFlatten) == isOlder
-		})
-		return p
-	}
-	agent := join(older, true)
-	_, stderr, status := e2e.Run(t, nil, append([]string{"volume", "flatten", "v2"}, f.flags...)...)
-	if status != e2e.ExitFailed || !strings.Contains(stderr, "daemon late has release "+beforeFlatten) || !strings.Contains(stderr, "upgrade") {
-		t.Fatalf("with an older agent: exit status %d: %s", status, stderr)
-	}
-	agent.Send(t, syscall.SIGTERM)
-	agent.Exit(t)
-	join("graven", false)
 	f.run("volume", "flatten", "v2")
 	f.run("volume", "rm", "v1", "--snapshots", "--yes")
 	f.run("volume", "create", "v3", "--from", "v2@before", "--capacity", "64MiB")

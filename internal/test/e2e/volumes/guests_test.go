@@ -45,7 +45,6 @@ func (g *waitingGuest) asks(t *testing.T, command, answer string) {
 // No command changes a disk under a guest that is connected, or waits for its gateway. After the way out for a lost host, such a guest gets errors.
 func TestNoChangeUnderGuests(t *testing.T) {
 	e2e.Long(t)
-	old := e2e.ReleasedProgram(t, e2e.BeforeGuard)
 	c, sockets, image := e2e.VolumeCluster(t, e2e.ShortLease), t.TempDir(), filepath.Join(t.TempDir(), "disk.raw")
 	e2e.WriteFile(t, image, string(e2e.RandomBytes(1, 1<<20)))
 	volume := func(line string) {
@@ -81,7 +80,7 @@ func TestNoChangeUnderGuests(t *testing.T) {
 		s.Process.Send(t, syscall.SIGKILL)
 		await.Until(t, func() string { return "its lease ends" }, func() bool { return c.Volume("v1").State == openapi.VolumeIdle })
 	}
-	volume("create v1 --size 1MiB --capacity 64MiB --store " + t.TempDir()) // of format 2, which the older release reads
+	volume("create v1 --size 1MiB --capacity 64MiB --store " + t.TempDir())
 	h1 := serve("h1")
 	h1.Must("write -P 1 0 4k")
 	volume("snapshot create v1@monday")
@@ -93,11 +92,6 @@ func TestNoChangeUnderGuests(t *testing.T) {
 	h1.Stop()
 	refused("is being migrated from host h1 to h2",
 		"import v1 "+image+" --yes", "resize v1 4KiB --shrink --yes", "recover v1 --yes", "recover v1 --new-log --yes", "rm v1 --yes --snapshots", "rename v1 v2")
-	for _, line := range []string{rollback, "rm v1 --yes --snapshots"} {
-		if p := e2e.StartProgram(t, nil, old, append([]string{"volume", "--api", c.API}, strings.Fields(line)...)...); p.Exit(t) != e2e.ExitFailed {
-			t.Fatalf("%s of the release before: %s%s", line, p.Stdout(), p.Stderr())
-		}
-	}
 	volume("release v1 --hostname h1")
 	guest.asks(t, "write -P 3 0 4k", "wrote 4096/4096")
 
