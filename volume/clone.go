@@ -125,6 +125,7 @@ func (v *Volume) clone(ctx context.Context, o *Origin) (*format.Head, *format.Ch
 		return nil, nil, err
 	}
 	return &format.Head{
-		Size: top.Size, LastSegment: top.LastSegment, LastTerm: top.LastTerm, Checkpoint: name.Number, Stores: []format.ID{v.opts.StoreID},
+		Size: top.Size, LastSegment: top.LastSegment, LastTerm: top.LastTerm, Checkpoint: name.Number,
+		Stores: []format.ID{v.opts.StoreID},
 	}, top, nil
 }

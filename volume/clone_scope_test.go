@@ -124,7 +124,9 @@ func TestCloneReadsOnlyItsSnapshot(t *testing.T) {
 
 func cloneTwice(t *testing.T, random *rand.Rand, mapOnly bool) {
 	ctx := context.Background()
-	d, store := newSpace(t, lineageSize, func(o *Options) { o.SegmentBlocks, o.CheckpointSegments, o.FullSnapshots = 64, 4, !mapOnly })
+	d, store := newSpace(t, lineageSize, func(o *Options) {
+		o.SegmentBlocks, o.CheckpointSegments, o.FullSnapshots = 64, 4, !mapOnly
+	})
 	l := &lineage{disk: d, v: d.open(), random: random, content: make([]byte, lineageSize)}
 	guard, snapshots := scope.New(), map[format.ID]format.ID{}
 	for _, id := range []format.ID{{2}, {3}} {

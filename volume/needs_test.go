@@ -89,7 +89,8 @@ func TestNeeds(t *testing.T) {
 			return found.Sizes
 		}
 		sameObjects(t, "by the report", ofCopy(v.Stats(), format.Name{}), stored)
-		sameObjects(t, "by a report without a segment", ofCopy(Stats{Checkpoint: v.Stats().Checkpoint}, format.Name{}), stored)
+		sameObjects(t, "by a report without a segment", ofCopy(Stats{Checkpoint: v.Stats().Checkpoint}, format.Name{}),
+			stored)
 		for lost := range stored {
 			if _, ok := ofCopy(v.Stats(), lost)[lost]; !ok {
 				t.Errorf("the loss of %v is not noticed", lost)

@@ -277,7 +277,8 @@ func (pk *packer) putSegment(s *layout.Segment, object, recipe []byte) error {
 // build reads the segment's blocks from the log and from stages, unless they are in place.
 func (pk *packer) build(s *layout.Segment, buf []byte, staged []uint32) (*format.Builder, error) {
 	b := format.NewBuilder(format.Trailer{
-		Name: pk.upload.name(format.KindSegment, s.Number), Before: s.Before, First: s.First, End: s.End, Unordered: staged != nil,
+		Name: pk.upload.name(format.KindSegment, s.Number), Before: s.Before, First: s.First, End: s.End,
+		Unordered: staged != nil,
 		Encrypted: pk.state.top().Keys != nil,
 	}, buf)
 	if staged != nil {

@@ -192,7 +192,10 @@ func BenchmarkOpenAfterRandomWrites(b *testing.B) {
 		store.objects[name.String()], _ = s.Finish()
 		before = name.Number
 	}
-	head := &format.Head{Size: size, LastSegment: segments, LastTerm: o.Term, Stores: []format.ID{{2}}, Writers: []format.Writer{{First: 1, Term: o.Term}}}
+	head := &format.Head{
+		Size: size, LastSegment: segments, LastTerm: o.Term, Stores: []format.ID{{2}},
+		Writers: []format.Writer{{First: 1, Term: o.Term}},
+	}
 	for b.Loop() {
 		v, err := newVolume(o)
 		if err == nil {

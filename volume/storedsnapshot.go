@@ -35,7 +35,8 @@ func OpenEncryptedSnapshot(
 		return nil, err
 	}
 	v.store.givesUp, v.opts.Encryption = true, e
-	v.setLayout(&format.Head{Size: top.Size, Checkpoint: c.top, LastSegment: top.LastSegment, LastTerm: top.LastTerm}, top, nil, nil)
+	head := &format.Head{Size: top.Size, Checkpoint: c.top, LastSegment: top.LastSegment, LastTerm: top.LastTerm}
+	v.setLayout(head, top, nil, nil)
 	all := v.Snapshots()
 	var s *Snapshot
 	if i := slices.IndexFunc(all, func(s SnapshotInfo) bool { return s.ID == snapshot }); i < 0 {

@@ -5,12 +5,12 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"hash/crc32"
 	"maps"
 	"os"
 	"path/filepath"
 	"testing"
 
-	"github.com/gravenio/graven/pmemlog/crc32c"
 	logformat "github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/volume/format"
 )
@@ -19,7 +19,8 @@ import (
 func withVersion(object []byte, version uint32) []byte {
 	trailer := object[len(object)-format.TrailerSize:]
 	binary.LittleEndian.PutUint32(trailer[8:], version)
-	binary.LittleEndian.PutUint32(trailer[format.TrailerSize-4:], crc32c.Checksum(trailer[:format.TrailerSize-4]))
+	sum := crc32.Checksum(trailer[:format.TrailerSize-4], crc32.MakeTable(crc32.Castagnoli))
+	binary.LittleEndian.PutUint32(trailer[format.TrailerSize-4:], sum)
 	return object
 }
 

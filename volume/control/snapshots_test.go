@@ -190,7 +190,8 @@ func TestSnapshotTasks(t *testing.T) {
 			{task("create", "3", "b"), nil, true, "a snapshot of this name exists"},
 			{task("create", "4", "full"), nil, false, "no further snapshot is possible: it has 1024"},
 			{task("delete", "1", "a"), []string{"b"}, false, ""},
-			{task("paint", "2", "b"), nil, false, `this gateway does not know the task "paint" for snapshot "00000000-0000-4000-8000-000000000002": upgrade it`},
+			{task("paint", "2", "b"), nil, false, `this gateway does not know the task "paint" for snapshot ` +
+				`"00000000-0000-4000-8000-000000000002": upgrade it`},
 		} {
 			a.tasks <- c.task
 			got := slices.DeleteFunc(a.requests(), func(r openapi.NextSnapshotTaskRequest) bool { return r.Deleting != nil })

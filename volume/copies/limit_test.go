@@ -98,7 +98,8 @@ func newOrigin(t testing.TB) *origin {
 	}
 	snapshot.Holders = []format.ID{{'c'}}
 	o.newest = &format.Checkpoint{
-		Size: size, Time: 9, LastSegment: 5, LastObject: 5, LastTerm: term, Pages: []format.Ref{laterPages.First}, Authors: authors,
+		Size: size, Time: 9, LastSegment: 5, LastObject: 5, LastTerm: term, Pages: []format.Ref{laterPages.First},
+		Authors:   authors,
 		Objects:   []format.Object{overwritten, segment, merged, later, laterMerged, oldPages, pages, laterPages},
 		Snapshots: []format.Snapshot{snapshot, {ID: format.ID{'t'}, Name: "tuesday", At: 2, Size: size, Checkpoint: nameOf('c', 2).Number, LastSegment: 5, LastObject: 5}},
 	}

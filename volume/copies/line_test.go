@@ -33,9 +33,12 @@ func (h *counted) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodGet {
 			h.plain.Add(1)
 		}
-	} else if h.lines.Add(1); h.isFull {
-		w.WriteHeader(http.StatusTooManyRequests)
-		return
+	} else {
+		h.lines.Add(1)
+		if h.isFull {
+			w.WriteHeader(http.StatusTooManyRequests)
+			return
+		}
 	}
 	h.Handler.ServeHTTP(w, r)
 }

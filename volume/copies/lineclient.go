@@ -90,8 +90,8 @@ func (c *Client) takeLine(ctx context.Context) (*line, error) {
 	}
 	_, _ = io.CopyN(io.Discard, answer.Body, maxRefusal) // so that the connection can be used again
 	_ = answer.Body.Close()
-	if answer.Header.Get(headerError) == "" && answer.StatusCode != http.StatusServiceUnavailable { // it has too many lines
-		c.lines.refused()
+	if answer.Header.Get(headerError) == "" && answer.StatusCode != http.StatusServiceUnavailable {
+		c.lines.refused() // the agent has too many lines
 	}
 	return nil, errAskHTTP
 }

@@ -32,7 +32,8 @@ func (h *handler) build(x *exchange, name format.Name) error {
 			return fmt.Errorf("read the recipe: %w", err)
 		}
 		if _, staged := format.StageOf(b, name.Volume); staged {
-			if err := h.disk.link(x.copy, name, b, x.class()); err != nil { // the PUT that follows finds any lasting cause
+			// The PUT that follows a failure finds any lasting cause.
+			if err := h.disk.link(x.copy, name, b, x.class()); err != nil {
 				return fmt.Errorf("%w: %w", ErrRecipe, err)
 			}
 			return nil

@@ -31,7 +31,8 @@ func recipe(t testing.TB, number uint64) (name string, whole, recipe []byte, log
 		from = append(from, format.Source{LSN: i, Blocks: recordBlocks})
 	}
 	front := format.FrontSize(format.Version2, format.KindSegment, format.MaxBlocks)
-	return name, b, format.EncodeRecipe(b, from), &ring{blocks: slices.Clone(b[front:][:format.MaxBlocks*format.BlockSize])}
+	log = &ring{blocks: slices.Clone(b[front:][:format.MaxBlocks*format.BlockSize])}
+	return name, b, format.EncodeRecipe(b, from), log
 }
 
 func (r *ring) log(_ context.Context, part LogPart) (func(p []byte, lsn uint64, off int) error, error) {

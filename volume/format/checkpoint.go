@@ -274,7 +274,8 @@ func DecodeMap(b []byte, want Name) (*Checkpoint, error) {
 		return nil, fmt.Errorf("%w: checkpoint %s", ErrVersion, want)
 	}
 	left := uint64(len(b) - fixed)
-	if !isSize(c.Size) || pages > PagesOf(c.Size) || (pages < PagesOf(c.Size) && !isShort) || c.LastSegment > MaxNumber {
+	if !isSize(c.Size) || pages > PagesOf(c.Size) || (pages < PagesOf(c.Size) && !isShort) ||
+		c.LastSegment > MaxNumber {
 		return bad("header")
 	}
 	if objects > left/entrySize || authors > left/authorSize || snapshots > MaxSnapshots {

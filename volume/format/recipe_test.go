@@ -114,7 +114,8 @@ func TestWrongRecipes(t *testing.T) {
 func TestRecipeVersion1(t *testing.T) {
 	t.Parallel()
 	trailer, object, _ := someSegment(t, Version2)
-	b := golden.Check(t, "recipe.v1", EncodeRecipe(object, []Source{{LSN: 64, Blocks: 2}, {LSN: 9000, Block: 7, Blocks: 1}}))
+	sources := []Source{{LSN: 64, Blocks: 2}, {LSN: 9000, Block: 7, Blocks: 1}}
+	b := golden.Check(t, "recipe.v1", EncodeRecipe(object, sources))
 	if r, err := DecodeRecipe(b, trailer.Name); err != nil || r.Size() != int64(len(object)) {
 		t.Errorf("%+v, %v", r, err)
 	}

@@ -26,7 +26,8 @@ func TestShortCheckpointOfTheLargestDisk(t *testing.T) {
 	c := someShortCheckpoint(MaxSize)
 	_, at := someCheckpoint2()
 	b := c.Encode(at)
-	if got, err := DecodeCheckpoint(b, at.Name); err != nil || !slices.Equal(got.Pages, c.Pages) || len(b) > 1<<10 || got.Bytes() != int64(len(b)) {
+	if got, err := DecodeCheckpoint(b, at.Name); err != nil || !slices.Equal(got.Pages, c.Pages) || len(b) > 1<<10 ||
+		got.Bytes() != int64(len(b)) {
 		t.Errorf("%d bytes, %v", len(b), err)
 	}
 }
@@ -47,7 +48,8 @@ func TestShortCheckpointsAtRandom(t *testing.T) {
 		}
 		c.CountRuns()
 		b := c.Encode(at)
-		if got, err := DecodeCheckpoint(b, at.Name); err != nil || !reflect.DeepEqual(got, c) || c.Bytes() != int64(len(b)) || c.words > len(c.Pages) {
+		if got, err := DecodeCheckpoint(b, at.Name); err != nil || !reflect.DeepEqual(got, c) ||
+			c.Bytes() != int64(len(b)) || c.words > len(c.Pages) {
 			t.Fatalf("seed %d: %d bytes, want %d: %v", seed, len(b), c.Bytes(), err)
 		}
 	}

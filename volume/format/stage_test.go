@@ -61,7 +61,8 @@ func TestStagedBytes(t *testing.T) {
 		t.Errorf("beyond the end of a stage: %v", err)
 	}
 	head := (&Head{Size: BlockSize, Stores: []ID{{1}}}).Encode()
-	if got, err := DecodeHead(head); err != nil || got.Version != Version3 || !bytes.Equal(head[4:8], []byte{2, 2, 0, 0}) {
+	if got, err := DecodeHead(head); err != nil || got.Version != Version3 ||
+		!bytes.Equal(head[4:8], []byte{2, 2, 0, 0}) {
 		t.Errorf("head %x: %+v, %v", head[:8], got, err)
 	}
 }

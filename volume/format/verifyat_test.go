@@ -40,7 +40,8 @@ func TestVerifyAt(t *testing.T) {
 	t.Parallel()
 	at := func(b []byte, name Name) error { return VerifyAt(bytes.NewReader(b), int64(len(b)), name) }
 	checkpoint := Name{Volume: volume, Kind: KindCheckpoint, Number: Number{5, term}}
-	table := (&Checkpoint{Size: 1 << 40, Pages: slices.Repeat([]Ref{Hole, Damaged}, 1<<18)}).Encode(Trailer{Name: checkpoint})
+	withoutRuns := slices.Repeat([]Ref{Hole, Damaged}, 1<<18)
+	table := (&Checkpoint{Size: 1 << 40, Pages: withoutRuns}).Encode(Trailer{Name: checkpoint})
 	second := checkpoint
 	second.Kind = KindCopy
 	type object struct {

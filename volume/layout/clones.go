@@ -95,8 +95,9 @@ func heldTrees(top *format.Checkpoint) (n int) {
 // the snapshot. It counts on from the newest numbers, so that no reference ever names two blocks.
 func Clone(newest *format.Checkpoint, s *format.Snapshot, tree *format.Checkpoint) *format.Checkpoint {
 	top := &format.Checkpoint{
-		Size: s.Size, Time: newest.Time, LastSegment: newest.LastSegment, LastTerm: newest.LastTerm, LastObject: newest.LastObject,
-		Pages: slices.Clone(tree.Pages[:format.PagesOf(s.Size)]), Authors: slices.Clone(newest.Authors), Used: usedBlocks(tree), Shares: true,
+		LastSegment: newest.LastSegment, LastTerm: newest.LastTerm, LastObject: newest.LastObject,
+		Size: s.Size, Time: newest.Time, Pages: slices.Clone(tree.Pages[:format.PagesOf(s.Size)]),
+		Authors: slices.Clone(newest.Authors), Used: usedBlocks(tree), Shares: true,
 	}
 	for _, o := range newest.Objects {
 		last := s.LastSegment

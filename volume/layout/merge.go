@@ -178,9 +178,10 @@ const spareTime = 3_600_000
 func (m *Merge) Start(now int64) {
 	size := cmp.Or(m.size, m.old.Size)
 	m.Top = &format.Checkpoint{
-		Size: size, Time: now, LastSegment: m.layer.last.Number, LastTerm: m.layer.last.Term, Upto: m.layer.upto, LastObject: m.old.LastObject,
-		Keys:  cmp.Or(m.keys, m.old.Keys),
-		Pages: make([]format.Ref, format.PagesOf(size)), Objects: slices.Clone(m.old.Objects), Authors: slices.Clone(m.old.Authors),
+		Size: size, Time: now, LastSegment: m.layer.last.Number, LastTerm: m.layer.last.Term, Upto: m.layer.upto,
+		LastObject: m.old.LastObject,
+		Keys:       cmp.Or(m.keys, m.old.Keys),
+		Pages:      make([]format.Ref, format.PagesOf(size)), Objects: slices.Clone(m.old.Objects), Authors: slices.Clone(m.old.Authors),
 	}
 	for i, ref := range m.old.Pages[:min(len(m.old.Pages), len(m.Top.Pages))] {
 		if ref != format.Hole { // the memory of holes stays untouched
@@ -352,6 +353,7 @@ func (m *Merge) Place(page uint64, ref format.Ref) { m.Top.Pages[page] = ref }
 // Finished adds an object of pages, which is complete, to the table.
 func (m *Merge) Finished(number uint64, blocks int) {
 	m.Top.Objects = append(m.Top.Objects, format.Object{
-		First: format.PageRef(number, 0), Number: number, Author: m.author, Blocks: uint16(blocks), Alive: uint16(blocks), Version: format.Version2,
+		First: format.PageRef(number, 0), Number: number, Author: m.author, Blocks: uint16(blocks),
+		Alive: uint16(blocks), Version: format.Version2,
 	}) // references to pages are higher than all others, and the newest ones the highest
 }

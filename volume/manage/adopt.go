@@ -287,7 +287,8 @@ func (r *adopter) adopt(ctx context.Context, s *adoption.Step, store openapi.Vol
 		}
 	}
 	if len(s.Unadopted) > 0 { // their own adoption may fail, or come much later
-		if _, err := r.SendFindings(ctx, &openapi.Volume{VolumeID: s.ID}, openapi.ReconcileVolumeRequest{Holds: s.Unadopted}); err != nil {
+		found := openapi.ReconcileVolumeRequest{Holds: s.Unadopted}
+		if _, err := r.SendFindings(ctx, &openapi.Volume{VolumeID: s.ID}, found); err != nil {
 			return out, err
 		}
 	}

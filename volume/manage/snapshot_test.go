@@ -14,7 +14,8 @@ import (
 func TestSnapshotOfTheFirstFormat(t *testing.T) {
 	t.Parallel()
 	c := &target{volume: openapi.Volume{Name: "v1", Report: &openapi.VolumeReport{FormatVersion: format.Version1}}}
-	if err := c.explain(volume.ErrSnapshots, "a"); !errors.Is(err, volume.ErrSnapshots) || !strings.Contains(hintOf(err), "upgrade its gateway") {
+	if err := c.explain(volume.ErrSnapshots, "a"); !errors.Is(err, volume.ErrSnapshots) ||
+		!strings.Contains(hintOf(err), "upgrade its gateway") {
 		t.Errorf("%v, with the hint %q", err, hintOf(err))
 	}
 }

@@ -39,7 +39,8 @@ func (m *Manager) UpgradeTo(ctx context.Context, name string, version int) (_ *U
 			if job != nil {
 				name = job.Volumes[0].VolumeID
 			}
-			err := c.Use(ctx, name, gateway.Options{Mode: gateway.Command, Locked: true}, func(g *gateway.Gateway) error {
+			o := gateway.Options{Mode: gateway.Command, Locked: true}
+			err := c.Use(ctx, name, o, func(g *gateway.Gateway) error {
 				r.Result, r.FormatVersion, r.ShortCheckpoints = resultOf(g.Cluster, &g.Record), format.Version3, true
 				return g.Close(ctx)
 			})

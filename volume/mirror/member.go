@@ -102,8 +102,8 @@ func (m *member) update(c Copy, grant string) {
 	if c.Address != m.copy.Address {
 		m.client.SetAddress(c.Address)
 	}
-	if c.Condition != m.copy.Condition && (m.copy.Condition == Down || m.copy.Condition == Failed) { // it may have lost objects
-		m.doubt()
+	if c.Condition != m.copy.Condition && (m.copy.Condition == Down || m.copy.Condition == Failed) {
+		m.doubt() // it may have lost objects
 	}
 	if m.copy, m.newest = c, grant; c.Complete {
 		m.backfill = backfill{standing: behind}

@@ -37,7 +37,8 @@ func TestAllocation(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		s := Serve(ln, first.Certificate(), func() string { return c.peer }, nil, c.allocation, slog.New(slog.DiscardHandler))
+		s := Serve(ln, first.Certificate(), func() string { return c.peer }, nil, c.allocation,
+			slog.New(slog.DiscardHandler))
 		client, sums := NewClient(ln.Addr().String(), first.Digest(), second.Certificate()), map[bool]uint64{}
 		err = client.Allocation(t.Context(), c.off, c.n, func(n uint64, hole bool) bool { sums[hole] += n; return true })
 		client.Close()

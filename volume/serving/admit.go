@@ -118,7 +118,8 @@ func (g *Gateway) probe(ctx context.Context, r *route) error {
 		case <-r.ended.Done():
 		case <-limited.Done():
 		}
-		return fmt.Errorf("the gateway of volume %s on host %s has named no address for the migration: see its log", g.o.Name, r.host)
+		return fmt.Errorf("the gateway of volume %s on host %s has named no address for the migration: see its log",
+			g.o.Name, r.host)
 	}
 	err := g.readOther(limited, r, func(ctx context.Context, other *relay.Client) error { return other.Read(ctx, make([]byte, 512), 0) })
 	if err == nil || errors.Is(err, relay.ErrUnreadable) {

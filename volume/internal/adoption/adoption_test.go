@@ -68,7 +68,8 @@ func (s *shelf) segment(volume byte, number, epoch uint64) {
 func (s *shelf) checkpoint(volume byte, number, epoch uint64, kinds string, author byte, clones ...byte) {
 	n := nameOf(volume, format.KindCheckpoint, number, epoch)
 	top := format.Checkpoint{
-		Size: number << 20, Pages: make([]format.Ref, format.PagesOf(number<<20)), LastSegment: 1, Shares: author != volume,
+		Size: number << 20, Pages: make([]format.Ref, format.PagesOf(number<<20)), LastSegment: 1,
+		Shares:  author != volume,
 		Authors: []format.Author{{Volume: idOf(author), Term: format.Term{Epoch: 1}}},
 		Objects: []format.Object{{First: format.SegmentRef(1, 0), Number: 1, Blocks: 1, Version: format.Version2}},
 	}

@@ -138,7 +138,7 @@ func TestSnapshotErrors(t *testing.T) {
 		}
 	}
 	old.problem = openapi.ProblemConflict
-	if _, said := old.graven(t, "volume", "snapshot", "create", "v1@a"); !strings.Contains(said, "upgrade its gateway") {
+	if _, said := old.graven(t, "volume", "snapshot", "create", "v1@a"); !strings.Contains(said, "has format 1") {
 		t.Errorf("a volume of an old format: %s", said)
 	}
 	full := newSnapshotServer()

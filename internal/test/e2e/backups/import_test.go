@@ -89,7 +89,8 @@ func TestUnfinishedImport(t *testing.T) {
 
 	cutShort(m, "import halved --yes", mon[:6<<20], syscall.SIGKILL)
 	awaitIdle(m, "halved")
-	m.Must(regexp.MustCompile("`graven volume (snapshot rollback .*?)`").FindStringSubmatch(refuses(m, "halved"))[1] + " --yes")
+	hint := regexp.MustCompile("`graven volume (snapshot rollback .*?)`")
+	m.Must(hint.FindStringSubmatch(refuses(m, "halved"))[1] + " --yes")
 	m.Has("halved", tue)
 	if n := m.Volume("halved").SnapshotCount; n != 2 {
 		t.Errorf("%d snapshots are left, want mon and tue", n)

@@ -1,10 +1,7 @@
 package copies
 
 import (
-	"os"
 	"path/filepath"
-	"slices"
-	"strings"
 	"testing"
 
 	"github.com/gravenio/graven/internal/test/e2e"

@@ -13,7 +13,6 @@ import (
 
 	"github.com/gravenio/graven/internal/network/nvmewire"
 	"github.com/gravenio/graven/internal/test/await"
-	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/internal/test/e2e"
 	"github.com/gravenio/graven/internal/test/nvmehost"
 	"github.com/gravenio/graven/internal/test/testseed"

@@ -2,7 +2,6 @@ package volumes
 
 import (
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/gravenio/graven/internal/apicall"

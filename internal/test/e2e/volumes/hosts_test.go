@@ -11,7 +11,6 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/internal/apicall"
-	gatewaysocket "github.com/gravenio/graven/internal/socket"
 	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/internal/test/e2e"
 	"github.com/gravenio/graven/openapi"
