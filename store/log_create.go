@@ -218,7 +218,6 @@ func (c *creation) record(ctx context.Context) schema.LogRecord {
 	if c.volume != nil {
 		rec.Owner, rec.Groups = ownerOfNewVolume(ctx)
 	}
-	rec.Unserved = c.volume != nil && c.volume.adopt == nil
 	if c.volume != nil && c.volume.adopt != nil {
 		c.volume.adopt.complete(&rec)
 	}

@@ -185,7 +185,7 @@ func (s *Store) commitOpen(
 	tx.If(owner.Unchanged()...)
 	tx.Put(l.Entry.Key, rec)
 	tx.Put(l.Writer.Key, writer, clientv3.WithLease(o.lease))
-	tx.Do(raiseFormat(o, l, owner)...)
+	tx.Do(raiseFormat(o, owner)...)
 	err = tx.Commit(ctx)
 	if errors.Is(err, etcd.ErrLeaseLost) {
 		s.etcd.RevokeLease(ctx, o.lease) // it may be the lost one
@@ -223,7 +223,7 @@ func (o *opening) next(l *records.Log) (schema.LogRecord, schema.WriterRecord, e
 		Identity: o.who,
 		Epoch:    rec.Epoch, Recovering: o.req.Recovering, Since: time.Now().UTC(),
 	}
-	rec.ClientKey, rec.LostGateway, rec.Rewritten, rec.Unserved = o.req.ClientKey, nil, false, rec.Unserved && o.host == nil
+	rec.ClientKey, rec.LostGateway, rec.Rewritten = o.req.ClientKey, nil, false
 	if rec.TakesJobs = o.req.TakesJobs; o.host == nil {
 		rec.LostGateway, rec.Rewritten = view.UnclosedGateway(&l.Rec), o.rewrites() ||
 			l.Rec.RewrittenIn(o.ident.Generation)

@@ -158,8 +158,6 @@ type OpenLogRequest struct {
 	// Rewrites is set by a command that changes the contents of the volume's disk; see
 	// VolumeHosts.Rewritten.
 	Rewrites bool `json:"rewrites,omitempty"`
-	// Upgrades is set by a command that gives the volume format 3.
-	Upgrades bool `json:"upgrades,omitempty"`
 	// ClientLevel is the caller's release.ClientLevel, which the log's record keeps.
 	ClientLevel int `json:"client_level,omitempty"`
 	// Role says why a recovering writer opens the log. It is no part of the request's identity.

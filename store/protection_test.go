@@ -490,7 +490,7 @@ func TestStandby(t *testing.T) {
 	check(t, posted(s.CancelJob(ctx, begun[0].JobID, false)))
 	n.now = n.now.Add(time.Minute)
 	check(t, equal("looks right after a client has cancelled one", follows(), 0))
-	check(t, becomes("promote", false), version(schema.Version), openOn(ctx, s, v, asGateway))
+	check(t, becomes("promote", false), version(schema.StagedVersion), openOn(ctx, s, v, asGateway))
 }
 
 // A former primary has all its policies. It imports from the second target only while that has the newest backup.

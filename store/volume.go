@@ -28,9 +28,8 @@ const (
 	// MinVolumeLog is the smallest log that a gateway can work with.
 	MinVolumeLog = 64 << 20
 
-	// NewVolumeFormat is the format in which the first gateway makes the disk of a new volume; see
-	// package volume/format. The first gateway of a volume on store disks raises it to 3 if the cluster allows that.
-	NewVolumeFormat = 2
+	// NewVolumeFormat is the format of a new volume; see package volume/format.
+	NewVolumeFormat = 3
 
 	maxStoreURL     = 2 << 10
 	maxVolumeDetail = 512

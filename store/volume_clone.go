@@ -61,7 +61,6 @@ func (s *Store) addClone(ctx context.Context, tx *txn.Txn, v *volumeCreation) er
 		v.rec.PartlyPlain = new(true)
 	}
 	v.rec.SizeBytes, v.rec.Stores = from.SizeBytes, parent.Rec.Stores
-	v.rec.SetFormat(max(v.rec.InitialFormat, parent.Rec.InitialFormat)) // it shares the origin's objects
 	v.rec.Compress, v.rec.Compressed = parent.Rec.Compress, parent.Rec.Compressed
 	v.rec.Origin = &VolumeOrigin{
 		VolumeID: parent.ID, SnapshotID: from.SnapshotID, Volume: parent.Rec.Name, Snapshot: from.Name,

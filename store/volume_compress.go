@@ -67,7 +67,7 @@ func admitCompression(rec *schema.VolumeRecord, format int) error {
 	case rec.Keys != nil:
 		return refuse.Invalid("compress", "can't be on for the encrypted volume %s, because ciphertext does not "+
 			"compress: leave one of the two out, or encrypt the store's disks instead", rec.Name)
-	case max(format, rec.InitialFormat) < NewVolumeFormat:
+	case max(format, rec.InitialFormat) < 2: // a gateway of 0.12.0 would leave it in format 1
 		return refuse.Invalid("compress", "needs format 2: first run `graven volume upgrade %s`", rec.Name)
 	default:
 		rec.Compressed = true

@@ -20,7 +20,8 @@ func TestReportMarksAVolumeThatEtcdTakesForPlain(t *testing.T) {
 	t.Parallel()
 	for _, found := range []Compression{{SavedBytes: 1 << 20}, {Examined: true}} {
 		s := newFillingDisks(t, Options{}, 100, 100).s
-		v, _ := firstOpen(t, s)
+		v, err := s.CreateVolume(t.Context(), onDisks(t, s))
+		check(t, err)
 		w := open(t, s, v.Log.LogID, asGateway)
 		check(t, s.ReportVolume(t.Context(), v.Name, ref(w), VolumeReport{StoredBytes: 1 << 20, Compression: found}))
 		rec, _ := recordIn[schema.VolumeRecord](t, s, schema.PrefixVolumes+v.VolumeID)

@@ -82,12 +82,13 @@ func (s *Store) CreateVolume(ctx context.Context, r CreateVolumeRequest) (*Volum
 	}
 	v := volumeCreation{id: cmp.Or(id, uuid.NewString()), from: r.From, blockSize: r.BlockSize, rec: schema.VolumeRecord{
 		Header: schema.NewHeader(), Name: r.Name, SizeBytes: r.SizeBytes, Stores: r.Stores, CreatedAt: time.Now().UTC(),
-		InitialFormat: NewVolumeFormat, ForImport: r.ForImport && r.From == nil,
+		ForImport: r.ForImport && r.From == nil,
 	}, copies: schema.CopySetRecord{
 		WantedCopies: r.Copies, MinCopies: r.MinCopies, NoLocality: r.NoLocality,
 		FailureDomain: r.Log.Placement.FailureDomain, Labels: r.Log.Placement.Labels,
 	}, PlacementHints: copies.PlacementHints{Exclude: r.Exclude, MayBeDown: true}}
 	v.wanted = &r
+	v.rec.SetFormat(NewVolumeFormat)
 	if r.Adopt != nil {
 		if err := s.beginAdoption(ctx, &v, r.Adopt); err != nil {
 			return nil, err

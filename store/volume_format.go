@@ -8,13 +8,10 @@ import (
 	"github.com/gravenio/graven/store/internal/txn"
 )
 
-// raiseFormat returns the change that gives a volume format 3, if this open is that of the volume's first gateway, or
-// of an upgrade.
-func raiseFormat(o *opening, l *records.Log, v *records.Volume) []clientv3.Op {
-	if v == nil || !o.req.Volume || v.Rec.IsStaged() || !v.Rec.UsesStoreDisks() {
-		return nil
-	}
-	if isFirst := l.Rec.Unserved && o.host != nil; !isFirst && !o.req.Upgrades {
+// raiseFormat returns the change that records format 3 for a stored volume of an earlier format. The open of its disk
+// gives it that format.
+func raiseFormat(o *opening, v *records.Volume) []clientv3.Op {
+	if v == nil || !o.req.Volume || v.Rec.IsStaged() {
 		return nil
 	}
 	rec := v.Rec

@@ -35,8 +35,6 @@ type LogRecord struct {
 	// Rewritten says that a command has opened the log to change the volume's disk, and no gateway
 	// has opened the log since.
 	Rewritten bool `json:"rewritten,omitempty"`
-	// Unserved says that no gateway has opened the log of a new volume yet.
-	Unserved bool `json:"unserved,omitempty"`
 	// Tenure names the last writer that may have changed the volume's disk.
 	Tenure hostlist.Tenure `json:"tenure,omitzero"`
 	// ReportedEpoch is the last epoch whose writer has reported which replicas are behind.

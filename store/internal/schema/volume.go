@@ -48,7 +48,7 @@ const (
 
 func (VolumeRecord) newestSchema() int { return StagedVersion }
 
-// SetFormat sets the format that the volume's next gateway gives the disk.
+// SetFormat records the volume's format. A gateway of 0.12.0 gives the disk that format.
 func (v *VolumeRecord) SetFormat(format int) {
 	if v.InitialFormat = format; v.IsStaged() {
 		v.V = StagedVersion
