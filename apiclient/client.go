@@ -108,7 +108,7 @@ func (c *Client) failOver(r *http.Request) (*http.Response, error) {
 			order = append(order, n) // it may only be far away
 			continue
 		}
-		for again := r; a.err == nil; { // a server may name only the first member that it does not know
+		for again := r; a.err == nil; { // a server may name only some of the members that it does not know
 			if again = withoutUnknown(again, a.response); again == nil {
 				break
 			}

@@ -390,59 +390,58 @@ func TestParseURL(t *testing.T) {
 	}
 }
 
-// A server of an older release gets a request without the members that it does not know, if they are optional.
+// A server of the previous release gets a request without the members that it does not know, if they are optional.
 func TestOptionalMembers(t *testing.T) {
 	t.Parallel()
-	for _, rule := range []string{"there is no such member", "is not a known field"} {
-		var bodies []string
-		old := serve(t, func(w http.ResponseWriter, r *http.Request) {
-			if r.URL.Path == "/v1/status" {
-				return
-			}
-			b, _ := io.ReadAll(r.Body)
-			bodies = append(bodies, string(b))
-			if !bytes.Contains(b, []byte("copies")) && !bytes.Contains(b, []byte("other")) {
-				w.WriteHeader(http.StatusNoContent)
-				return
-			}
-			w.Header().Set("Content-Type", openapi.ProblemMediaType)
-			w.WriteHeader(http.StatusBadRequest)
-			name := "copies"
-			if bytes.Contains(b, []byte("other")) {
-				name = "other"
-			} else if bytes.Contains(b, []byte("mark")) {
-				name = "mark.copies"
-			}
-			_ = json.NewEncoder(w).Encode(openapi.Problem{Type: openapi.ProblemInvalidRequest, Fields: []openapi.FieldProblem{{Name: name, Rule: rule}}})
-		})
-		c := client(t, Options{}, old)
-		for _, tt := range []struct {
-			body   string
-			ctx    context.Context
-			status int
-			sent   []string
-		}{
-			{`{"copies":[1],"epoch":2}`, Optional(t.Context(), "copies"), 204, []string{`{"copies":[1],"epoch":2}`, `{"epoch":2}`}},
-			{`{"copies":[1],"epoch":2}`, t.Context(), 400, []string{`{"copies":[1],"epoch":2}`}},
-			{
-				`{"mark":{"copies":1,"life":2}}`, Optional(t.Context(), "mark.copies"), 204,
-				[]string{`{"mark":{"copies":1,"life":2}}`, `{"mark":{"life":2}}`},
-			},
-			{`{"other":1}`, Optional(t.Context(), "copies"), 400, []string{`{"other":1}`}},
-		} {
-			bodies = nil
-			r, err := http.NewRequestWithContext(tt.ctx, http.MethodPost, old+"/v1/x", strings.NewReader(tt.body))
-			if err != nil {
-				t.Fatal(err)
-			}
-			res, err := c.Do(r)
-			if err != nil {
-				t.Fatal(err)
-			}
-			_ = res.Body.Close()
-			if res.StatusCode != tt.status || !slices.Equal(bodies, tt.sent) {
-				t.Errorf("%s, %q: status %d after %q, want %d after %q", tt.body, rule, res.StatusCode, bodies, tt.status, tt.sent)
-			}
+	var bodies []string
+	old := serve(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/v1/status" {
+			return
+		}
+		b, _ := io.ReadAll(r.Body)
+		bodies = append(bodies, string(b))
+		if !bytes.Contains(b, []byte("copies")) && !bytes.Contains(b, []byte("other")) {
+			w.WriteHeader(http.StatusNoContent)
+			return
+		}
+		w.Header().Set("Content-Type", openapi.ProblemMediaType)
+		w.WriteHeader(http.StatusBadRequest)
+		name := "copies"
+		if bytes.Contains(b, []byte("other")) {
+			name = "other"
+		} else if bytes.Contains(b, []byte("mark")) {
+			name = "mark.copies"
+		}
+		fields := []openapi.FieldProblem{{Name: name, Rule: unknownRule}}
+		_ = json.NewEncoder(w).Encode(openapi.Problem{Type: openapi.ProblemInvalidRequest, Fields: fields})
+	})
+	c := client(t, Options{}, old)
+	for _, tt := range []struct {
+		body   string
+		ctx    context.Context
+		status int
+		sent   []string
+	}{
+		{`{"copies":[1],"epoch":2}`, Optional(t.Context(), "copies"), 204, []string{`{"copies":[1],"epoch":2}`, `{"epoch":2}`}},
+		{`{"copies":[1],"epoch":2}`, t.Context(), 400, []string{`{"copies":[1],"epoch":2}`}},
+		{
+			`{"mark":{"copies":1,"life":2}}`, Optional(t.Context(), "mark.copies"), 204,
+			[]string{`{"mark":{"copies":1,"life":2}}`, `{"mark":{"life":2}}`},
+		},
+		{`{"other":1}`, Optional(t.Context(), "copies"), 400, []string{`{"other":1}`}},
+	} {
+		bodies = nil
+		r, err := http.NewRequestWithContext(tt.ctx, http.MethodPost, old+"/v1/x", strings.NewReader(tt.body))
+		if err != nil {
+			t.Fatal(err)
+		}
+		res, err := c.Do(r)
+		if err != nil {
+			t.Fatal(err)
+		}
+		_ = res.Body.Close()
+		if res.StatusCode != tt.status || !slices.Equal(bodies, tt.sent) {
+			t.Errorf("%s: status %d after %q, want %d after %q", tt.body, res.StatusCode, bodies, tt.status, tt.sent)
 		}
 	}
 }

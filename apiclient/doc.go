@@ -31,9 +31,9 @@
 // A server may have carried out a DELETE although its answer was lost; the next server
 // then answers 404. [NoteLost] lets the caller recognize this case.
 //
-// A server of an older release refuses a request with members that it does not know. It gets the
-// request again without those that the caller has marked as [Optional]. If a server before 0.8.0
-// refuses a member or a path, the problem's detail says that the server must be upgraded.
+// A server of the previous release refuses a request with members that it does not know. It gets the request again
+// without those that the caller has marked as [Optional]. If a still older server refuses a member or a path, the
+// problem's detail says that the server must be upgraded.
 //
 // Requests go through the proxy that HTTP_PROXY or HTTPS_PROXY names, except to loopback and to
 // the hosts in NO_PROXY. What fails there is a [ProxyError]. See also [Options.DirectFirst].

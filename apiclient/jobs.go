@@ -14,8 +14,8 @@ import (
 	"github.com/gravenio/graven/openapi"
 )
 
-// ErrNoJobs means that the cluster can't take the job now, and that no job was created: a server
-// or the volume's gateway is too old, or etcd has just been restored.
+// ErrNoJobs means that the cluster can't take the job now, and that no job was created: the volume's gateway takes no
+// such job, or etcd has just been restored.
 var ErrNoJobs = errors.New("jobs are unavailable")
 
 // jobPoll is how long a server holds a request for a job that has not ended.
@@ -39,23 +39,16 @@ func (j *Jobs) Start(ctx context.Context, r openapi.JobRequest, ifMatch string) 
 	if ifMatch != "" {
 		params.IfMatch = &ifMatch
 	}
-	rsp, err := j.api.CreateJobWithResponse(ctx, params, r)
-	job, err := decodeJob(rsp, err)
+	job, err := decodeJob(j.api.CreateJobWithResponse(ctx, params, r))
 	if p, ok := errors.AsType[*openapi.ProblemError](err); ok {
 		switch {
-		case p.Problem.Type == openapi.ProblemJobsUnavailable, p.Problem.Type == openapi.ProblemNotFound && lacksJobs(rsp):
+		case p.Problem.Type == openapi.ProblemJobsUnavailable:
 			return nil, noJobsError{err}
 		case p.Problem.JobID != "" && p.Problem.Type != openapi.ProblemJobConflict && p.Problem.Type != openapi.ProblemLogInUse:
 			return j.Get(ctx, p.Problem.JobID)
 		}
 	}
 	return job, err
-}
-
-// lacksJobs reports whether a 404 comes from a server without jobs. Servers with jobs name the
-// preference that they have applied in every answer of this route.
-func lacksJobs(rsp *openapi.CreateJobResponse) bool {
-	return rsp.HTTPResponse.Header.Get("Preference-Applied") == ""
 }
 
 type noJobsError struct{ error }

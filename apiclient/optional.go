@@ -14,16 +14,16 @@ import (
 
 type optionalKey struct{}
 
-// Optional says which members of the request's body may be left out, for calls with the returned context. A server of an older release
-// refuses members that it does not know; it gets the request again without them.
+// Optional says which members of the request's body may be left out, for calls with the returned context. A server of
+// the previous release refuses members that it does not know; it gets the request again without them.
 // A dot separates an object's name from that of its member.
 func Optional(ctx context.Context, members ...string) context.Context {
 	before, _ := ctx.Value(optionalKey{}).([]string)
 	return context.WithValue(ctx, optionalKey{}, slices.Concat(before, members))
 }
 
-// unknownRules is what servers say of a member that they don't know, by release: 0.1.0, and later ones. Read-only.
-var unknownRules = []string{"there is no such member", "is not a known field"}
+// unknownRule is what a server says of a member that it does not know.
+const unknownRule = "is not a known field"
 
 // withoutUnknown returns the request without the optional members that a server has refused because it does not know them, or nil if
 // it has refused it for another reason.
@@ -47,7 +47,7 @@ func withoutUnknown(r *http.Request, answer *http.Response) *http.Request {
 		return nil
 	}
 	for _, f := range p.Fields {
-		if !slices.Contains(optional, f.Name) || !slices.Contains(unknownRules, f.Rule) || !remove(members, f.Name) {
+		if !slices.Contains(optional, f.Name) || f.Rule != unknownRule || !remove(members, f.Name) {
 			return nil
 		}
 	}

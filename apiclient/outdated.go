@@ -26,21 +26,20 @@ func (c *Client) explainOutdated(ctx context.Context, n int, answer *http.Respon
 		return
 	}
 	version := c.versionOf(ctx, n)
-	if !release.IsOutdated(version) {
+	if !release.IsBefore(version, release.Oldest) {
 		return
 	}
 	p.Detail += fmt.Sprintf("; the API server at %s is too old (version %s), and this program needs %s or later: "+
-		"upgrade the servers, one release at a time", c.servers.url(n), release.Number(version), release.OldestServer)
+		"upgrade the servers, one release at a time", c.servers.url(n), release.Number(version), release.Oldest)
 	if text, err := json.Marshal(p); err == nil {
 		answer.Body, answer.ContentLength = &buffered{bytes.NewReader(text), text}, int64(len(text))
 		answer.Header.Del("Content-Length")
 	}
 }
 
-// isUnknown reports whether a server does not know a request's path, or one of its members. Old
-// releases say so only in words.
+// isUnknown reports whether a server does not know a request's path, or one of its members. It says so only in words.
 func isUnknown(p *openapi.Problem) bool {
-	isNew := func(f openapi.FieldProblem) bool { return slices.Contains(unknownRules, f.Rule) }
+	isNew := func(f openapi.FieldProblem) bool { return f.Rule == unknownRule }
 	return p.Type == openapi.ProblemNotFound && strings.Contains(p.Detail, "no such path") ||
 		slices.ContainsFunc(p.Fields, isNew)
 }

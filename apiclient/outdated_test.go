@@ -21,13 +21,12 @@ func TestOutdatedServerIsNamed(t *testing.T) {
 		refusal openapi.Problem
 		named   bool
 	}{
-		{"0.7.0", path, true},
-		{"0.7.0+1250.g826dd26", path, true},
-		{"unknown", member, true},
+		{"0.11.0", member, true},
+		{"0.11.0+1250.g826dd26", path, true},
 		{"453564f", member, true},
-		{"0.7.0", openapi.Problem{Type: openapi.ProblemNotFound, Status: 404, Detail: "no such volume"}, false},
-		{"0.8.0", member, false},
-		{"0.11.0", path, false},
+		{"0.11.0", openapi.Problem{Type: openapi.ProblemNotFound, Status: 404, Detail: "no such volume"}, false},
+		{"0.12.0", member, false},
+		{"0.13.0", path, false},
 	} {
 		old := serve(t, func(w http.ResponseWriter, r *http.Request) {
 			if r.URL.Path == "/v1/status" {
@@ -39,7 +38,7 @@ func TestOutdatedServerIsNamed(t *testing.T) {
 			_ = json.NewEncoder(w).Encode(one.refusal)
 		})
 		_, err := NewJobs(client(t, Options{}, old).API()).Get(t.Context(), "id")
-		if !openapi.IsProblem(err, one.refusal.Type) || strings.Contains(err.Error(), "needs 0.8.0") != one.named {
+		if !openapi.IsProblem(err, one.refusal.Type) || strings.Contains(err.Error(), "needs 0.12.0") != one.named {
 			t.Errorf("%s: %v", one.version, err)
 		}
 	}

@@ -80,7 +80,7 @@ func (c *Controller) capacity(ctx context.Context, o *manage.CreateOptions) (int
 func (c *Controller) placeLog(ctx context.Context, o *manage.CreateOptions) error {
 	params := placementOf(o)
 	_, err := checked(c.API.GetPlacementWithResponse(ctx, params))
-	// An older server names no hosts, and would refuse the parameter.
+	// Hosts that are down may complete the placement.
 	p, ok := errors.AsType[*openapi.ProblemError](err)
 	if ok && p.Problem.Placement != nil && len(p.Problem.Placement.DownHosts) > 0 {
 		params.AckQuorum = new(cmp.Or(o.Spec.AckQuorum, params.Replicas/2+1))

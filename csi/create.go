@@ -96,8 +96,8 @@ func (c *Controller) CreateVolume(ctx context.Context, r *spec.CreateVolumeReque
 	return &spec.CreateVolumeResponse{Volume: made}, nil
 }
 
-// settle gives a volume its limits and policies, which servers of 0.10.0 don't take at its creation. If they are
-// refused, it deletes a new volume, because Kubernetes does not ask for that after a final error.
+// settle gives a volume its limits and policies, also if an earlier call was cut off. If they are refused, it deletes a
+// new volume, because Kubernetes does not ask for that after a final error.
 func (c *Controller) settle(
 	ctx context.Context, v *openapi.Volume, isNew bool, rates limits.Change, protection openapi.SetProtectionRequest,
 ) error {

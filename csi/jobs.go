@@ -17,7 +17,7 @@ import (
 )
 
 // jobs changes volumes with the cluster's jobs, which gateways and agents do. The library does
-// the work if the cluster has no jobs, or if a job has no other owner.
+// the work if the cluster takes no exclusive job, as just after a restore of etcd, or if a job has no other owner.
 type jobs struct {
 	library
 	api *openapi.ClientWithResponses
@@ -33,18 +33,12 @@ func (j jobs) create(ctx context.Context, name string, size int64, from manage.S
 	if err != nil {
 		return nil, status.Errorf(codes.InvalidArgument, "the StorageClass has a wrong parameter store: %s", err)
 	}
-	warnings, err := j.run(ctx, r)
-	if errors.Is(err, apiclient.ErrNoJobs) {
-		return j.library.create(ctx, name, size, from, class)
-	}
-	return warnings, err
+	return j.run(ctx, r)
 }
 
 func (j jobs) resize(ctx context.Context, id string, size int64) error {
-	if _, err := j.run(ctx, openapi.JobRequest{Kind: openapi.JobGrow, Volume: id, SizeBytes: size}); !errors.Is(err, apiclient.ErrNoJobs) {
-		return err
-	}
-	return j.library.resize(ctx, id, size)
+	_, err := j.run(ctx, openapi.JobRequest{Kind: openapi.JobGrow, Volume: id, SizeBytes: size})
+	return err
 }
 
 func (j jobs) empty(ctx context.Context, id string) error {
@@ -99,24 +93,19 @@ func (j jobs) endJobs(ctx context.Context, id string, stays bool) error {
 }
 
 func (j jobs) createSnapshot(ctx context.Context, name manage.SnapshotName) error {
-	if _, err := j.run(ctx, openapi.JobRequest{Kind: openapi.JobSnapshot, Volume: name.Volume, Snapshot: name.Snapshot}); !errors.Is(err, apiclient.ErrNoJobs) {
-		return err
-	}
-	return j.library.createSnapshot(ctx, name)
+	_, err := j.run(ctx, openapi.JobRequest{Kind: openapi.JobSnapshot, Volume: name.Volume, Snapshot: name.Snapshot})
+	return err
 }
 
 func (j jobs) deleteSnapshot(ctx context.Context, name manage.SnapshotName) error {
-	if _, err := j.run(ctx, openapi.JobRequest{Kind: openapi.JobDeleteSnapshot, Volume: name.Volume, Snapshot: name.Snapshot}); !errors.Is(err, apiclient.ErrNoJobs) {
-		return err
-	}
-	return j.library.deleteSnapshot(ctx, name)
+	r := openapi.JobRequest{Kind: openapi.JobDeleteSnapshot, Volume: name.Volume, Snapshot: name.Snapshot}
+	_, err := j.run(ctx, r)
+	return err
 }
 
 func (j jobs) createGroup(ctx context.Context, volumes []string, snapshot string) error {
-	if _, err := j.run(ctx, openapi.JobRequest{Kind: openapi.JobSnapshot, Volumes: volumes, Snapshot: snapshot}); !errors.Is(err, apiclient.ErrNoJobs) {
-		return err
-	}
-	return j.library.createGroup(ctx, volumes, snapshot)
+	_, err := j.run(ctx, openapi.JobRequest{Kind: openapi.JobSnapshot, Volumes: volumes, Snapshot: snapshot})
+	return err
 }
 
 // run creates a job, waits for its end, and returns its warnings.
@@ -193,7 +182,7 @@ func (j jobs) await(ctx context.Context, job *openapi.Job) ([]string, error) {
 // orUnavailable gives the code UNAVAILABLE to the error of a request that no server has answered.
 func orUnavailable(err error) error {
 	_, answered := errors.AsType[*openapi.ProblemError](err)
-	if err == nil || answered || errors.Is(err, apiclient.ErrNoJobs) {
+	if err == nil || answered {
 		return err
 	}
 	return status.Error(codes.Unavailable, err.Error())

@@ -1,7 +1,10 @@
 package csi
 
 import (
+	"bytes"
+	"encoding/json"
 	"errors"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -84,9 +87,24 @@ func TestControllerDoesJobsThatNoAgentCanTake(t *testing.T) {
 	newDriver(t, optionsAt(t, api)).wholeLife(t.TempDir())
 }
 
-func TestControllerWorksWithServersWithoutJobs(t *testing.T) {
+// A cluster takes no exclusive job for a minute after a restore of etcd.
+func TestControllerWorksWithoutExclusiveJobs(t *testing.T) {
 	t.Parallel()
-	newDriver(t, optionsAt(t, without(t, func(path string) bool { return strings.HasPrefix(path, "/v1/job") }))).wholeLife("cluster://")
+	restored := behind(t, func(w http.ResponseWriter, r *http.Request, forward http.Handler) {
+		body := get(io.ReadAll(r.Body))(t)
+		r.Body = io.NopCloser(bytes.NewReader(body))
+		var job struct{ Kind string }
+		_ = json.Unmarshal(body, &job) // most requests are no jobs
+		if r.URL.Path != "/v1/jobs" || (job.Kind != "shrink" && job.Kind != "delete") {
+			forward.ServeHTTP(w, r)
+			return
+		}
+		w.Header().Set("Content-Type", openapi.ProblemMediaType)
+		w.WriteHeader(http.StatusConflict)
+		refusal := openapi.Problem{Type: openapi.ProblemJobsUnavailable, Status: http.StatusConflict}
+		_ = json.NewEncoder(w).Encode(refusal)
+	})
+	newDriver(t, optionsAt(t, restored)).wholeLife("cluster://")
 }
 
 // A controller was killed, and has left jobs that no agent can take.

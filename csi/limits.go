@@ -49,13 +49,10 @@ func (c *Controller) limit(ctx context.Context, v *openapi.Volume, change limits
 	}
 	body := openapi.SetVolumeLimitsRequest(to)
 	_, err = checked(c.API.SetVolumeLimitsWithResponse(ctx, v.VolumeID, nil, body))
-	if openapi.IsProblem(err, openapi.ProblemNotFound) {
-		return status.Errorf(codes.Unavailable, "%s; limits need API servers of 0.10.0 or later", err)
-	}
 	return err
 }
 
-// modify changes both limits and policies, or neither. Only a server of 0.10.0 gets two requests.
+// modify changes both limits and policies, or neither.
 func (c *Controller) modify(
 	ctx context.Context, v *openapi.Volume, change limits.Change, p openapi.SetProtectionRequest,
 ) error {
@@ -63,7 +60,7 @@ func (c *Controller) modify(
 	if err != nil {
 		return err
 	}
-	if isOlder := v.Spec.Replicas == 0; isOlder || to == v.Limits || p == (openapi.SetProtectionRequest{}) {
+	if to == v.Limits || p == (openapi.SetProtectionRequest{}) {
 		if err := c.protect(ctx, v, p); err != nil {
 			return err
 		}

@@ -3,7 +3,6 @@ package csi
 import (
 	"cmp"
 	"context"
-	"errors"
 	"log/slog"
 
 	spec "github.com/container-storage-interface/spec/lib/go/csi"
@@ -99,9 +98,7 @@ func (c *Controller) changes(ctx context.Context, v *openapi.Volume, older, newe
 
 // needsStore reports whether the controller may find the changes in the store after this error of the API.
 func needsStore(err error) bool {
-	return errors.Is(err, apiclient.ErrNoJobs) ||
-		openapi.IsProblem(err, openapi.ProblemNotFound) || // an older server
-		openapi.IsProblem(err, openapi.ProblemInvalidRequest) || // the base is not the older snapshot
+	return openapi.IsProblem(err, openapi.ProblemInvalidRequest) || // the base is not the older snapshot
 		openapi.IsProblem(err, openapi.ProblemStoreUnreachable) || openapi.IsProblem(err, openapi.ProblemTransferFailed)
 }
 

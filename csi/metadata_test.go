@@ -87,12 +87,6 @@ func TestChangedBlocksNeedOnlyTheAPI(t *testing.T) {
 	d.wantChanges(d.twoSnapshots("cluster://"))
 }
 
-func TestChangedBlocksWithOlderServers(t *testing.T) {
-	t.Parallel()
-	d := newDriver(t, optionsAt(t, without(t, func(path string) bool { return strings.HasSuffix(path, "/changes") })), readsStores)
-	d.wantChanges(d.twoSnapshots("cluster://"))
-}
-
 // The API lists only the changes since an older snapshot.
 func TestChangedBlocksOfAnyTwoSnapshots(t *testing.T) {
 	t.Parallel()

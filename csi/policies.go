@@ -11,7 +11,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/volumes/claim"
 	"github.com/gravenio/graven/internal/volumes/schedule"
 	volumespec "github.com/gravenio/graven/internal/volumes/spec"
@@ -82,7 +81,7 @@ func (c *Controller) noteClaim(ctx context.Context, v *openapi.Volume, r *spec.C
 	if _, err := claim.Parse(of.String()); err != nil || v.Spec.Claim == of.String() {
 		return nil //nolint:nilerr // no claim is named
 	}
-	return c.protect(apiclient.Optional(ctx, "claim"), v, openapi.SetProtectionRequest{Claim: new(of.String())})
+	return c.protect(ctx, v, openapi.SetProtectionRequest{Claim: new(of.String())})
 }
 
 // unprotect takes the policies from a volume whose disk is about to be emptied. Backups of the empty disk would

@@ -11,7 +11,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/release"
 	"github.com/gravenio/graven/internal/volumes/claim"
 	"github.com/gravenio/graven/openapi"
@@ -108,7 +107,7 @@ func (c *Controller) unpublish(ctx context.Context, v *openapi.Volume, leaves fu
 	fenced := now.LastHost == "" || now.LastHost == nowhere && len(now.Hosts) == 0
 	if !stays && !fenced && leaves(now.LastHost) && v.State != openapi.VolumeDeleting && c.Fence != nil {
 		r := openapi.ListHostRequest{Action: openapi.HostTakeover, EntryID: uuid.NewString(), Host: nowhere, Pin: true, ClientLevel: release.ClientLevel}
-		if _, err := checked(c.API.ListHostWithResponse(apiclient.Optional(ctx, "client_level"), v.VolumeID, r)); err != nil {
+		if _, err := checked(c.API.ListHostWithResponse(ctx, v.VolumeID, r)); err != nil {
 			return err
 		}
 		if err := c.Fence(ctx, v, nowhere, r.EntryID); err != nil {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
-	"strings"
 
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/manage"
@@ -30,27 +29,6 @@ func (l library) on(volume string) *manage.Manager {
 	}, nil)
 }
 
-func (l library) create(ctx context.Context, name string, size int64, from manage.SnapshotName, class map[string]string) ([]string, error) {
-	o, err := optionsOf(class)
-	if err != nil {
-		return nil, err
-	}
-	o.Size, o.From = size, from
-	r, err := l.m.Create(ctx, name, o)
-	if err != nil {
-		return nil, err
-	}
-	for _, text := range r.Warnings {
-		l.warn(name, text)
-	}
-	return r.Warnings, nil
-}
-
-func (l library) resize(ctx context.Context, id string, size int64) error {
-	_, err := l.on(id).Resize(ctx, id, size, manage.ResizeOptions{})
-	return err
-}
-
 func (l library) empty(ctx context.Context, id string) error {
 	_, err := l.on(id).Resize(ctx, id, blockSize, manage.ResizeOptions{Shrink: true})
 	return err
@@ -63,25 +41,6 @@ func (l library) rename(ctx context.Context, id, name string) error {
 
 func (l library) delete(ctx context.Context, id string, withSnapshots bool) error {
 	_, err := l.on(id).Delete(ctx, id, manage.DeleteOptions{Snapshots: withSnapshots})
-	return err
-}
-
-func (l library) createSnapshot(ctx context.Context, name manage.SnapshotName) error {
-	_, err := l.on(name.Volume).CreateSnapshot(ctx, name)
-	return err
-}
-
-func (l library) createGroup(ctx context.Context, volumes []string, snapshot string) error {
-	names := make([]manage.SnapshotName, len(volumes))
-	for i, volume := range volumes {
-		names[i] = manage.SnapshotName{Volume: volume, Snapshot: snapshot}
-	}
-	_, err := l.on(strings.Join(volumes, ",")).CreateSnapshotGroup(ctx, names...)
-	return err
-}
-
-func (l library) deleteSnapshot(ctx context.Context, name manage.SnapshotName) error {
-	_, err := l.on(name.Volume).DeleteSnapshots(ctx, name.Volume, name.Snapshot)
 	return err
 }
 

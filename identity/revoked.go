@@ -22,7 +22,7 @@ const (
 	rereadAfter = time.Second
 	// sweepEvery is how often open connections are compared with the list.
 	sweepEvery = 5 * time.Second
-	// hostURN precedes Request.HostKey in a URI of the scheme urn, which older releases ignore.
+	// hostURN precedes Request.HostKey in a URI of the scheme urn.
 	hostURN = "graven:host:"
 )
 

@@ -4844,7 +4844,7 @@ components:
           type: string
           description: |
             Authenticates the revision of the last change of any published volume's clients, which is in its last 16 digits. A daemon
-            stores a higher one at once. Servers before 0.12.0 refuse it.
+            stores a higher one at once.
           pattern: '^[0-9a-f]{64}$'
       example:
         life: 0
@@ -6705,7 +6705,7 @@ components:
           x-go-type-skip-optional-pointer: false
           description: |
             How many copies count in the weakest part of the volume and its origins: they are complete, available, in different failure domains,
-            and on daemons with the volume's labels. Absent for other stores, for a volume that was never opened, and from servers before 0.10.0.
+            and on daemons with the volume's labels. Absent for other stores, and for a volume that was never opened.
         wanted_copies: {type: integer, format: int32, description: How many copies the volume shall have on the cluster's own disks.}
         size_bytes: {$ref: '#/components/schemas/VolumeSize'}
         block_size_bytes:
@@ -7635,7 +7635,7 @@ components:
         (`stored_bytes` + `saved_bytes`) / `stored_bytes`.
       properties: &compression
         enabled: {type: boolean, description: The gateway compresses cold data.}
-        examined: {type: boolean, description: 'Some data is compressed, or was found not to compress. Programs before 0.12.0 can''t open the volume.'}
+        examined: {type: boolean, description: 'Some data is compressed, or was found not to compress.'}
         saved_bytes: {type: integer, format: int64, minimum: 0, description: How much more the objects would take without compression.}
         waiting_bytes: {type: integer, format: int64, minimum: 0, description: 'Data that remains to be compressed, or to be expanded.'}
         held_bytes: {type: integer, format: int64, minimum: 0, description: 'Data that stays as it is, because it is not newer than a snapshot with clones.'}
@@ -7781,8 +7781,8 @@ components:
         copies: {type: integer, description: "The number of copies on different hosts that `usable_bytes` assumes."}
         promised_bytes: {type: integer, format: int64, description: "The sum of the volumes' sizes."}
         saved_bytes: {type: integer, format: int64, description: "How much more `stored_bytes` would be without compression."}
-        nearly_full_percent: {type: integer, description: "The fill above which a disk is nearly full. Servers before 0.12.0 leave it out."}
-        max_fill_percent: {type: integer, description: "The fill at which rebuilds, moves and jobs stop writing to a disk. Servers before 0.12.0 leave it out."}
+        nearly_full_percent: {type: integer, description: "The fill above which a disk is nearly full."}
+        max_fill_percent: {type: integer, description: "The fill at which rebuilds, moves and jobs stop writing to a disk."}
         host_loss: {$ref: '#/components/schemas/HostLoss'}
         rebuild: {$ref: '#/components/schemas/Backlog'}
         balance: {$ref: '#/components/schemas/Backlog'}
@@ -8413,7 +8413,7 @@ components:
       type: object
       description: |
         The requests of guests, as gateways count them. Discards and zeroes count as writes without bytes. A volume
-        has its newest rates. Absent without requests, and for gateways before 0.10.0.
+        has its newest rates. Absent without requests.
       x-go-type-skip-optional-pointer: false
       required: [reads_per_second, writes_per_second, read_bytes_per_second, written_bytes_per_second]
       properties:
@@ -8729,7 +8729,7 @@ components:
           type: array
           description: |
             The groups of clients for which `together` was set. Two volumes with the same `together` are in one group if
-            they have the same owner, or a party in common. Absent without `together`, and from servers before 0.12.0.
+            they have the same owner, or a party in common. Absent without `together`.
           x-go-type-skip-optional-pointer: false
           items: {type: string}
         next_snapshot_at: {type: string, format: date-time, x-go-type-skip-optional-pointer: false}
@@ -9389,7 +9389,7 @@ components:
           type: object
           x-go-type-name: EtcdStatus
           x-go-type-skip-optional-pointer: false
-          description: Absent if etcd runs inside the server, as in `graven dev`. This and the next two fields are absent from servers before 0.9.0.
+          description: Absent if etcd runs inside the server, as in `graven dev`.
           required: [members, tolerates]
           properties:
             members:

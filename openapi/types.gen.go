@@ -1671,7 +1671,7 @@ type AnnounceGatewayRequest struct {
 	// Example: 10.0.0.1:7100
 	Address string `json:"address,omitempty,omitzero"`
 
-	// ClientLevel Graven's agents, gateways and commands send 3. The server refuses those that are older than 0.12.0, which send less (400).
+	// ClientLevel Graven's agents, gateways and commands send 3. A Go client that sends less counts as one from before 0.12.0, and is refused (400). To list a host, it may leave the level out.
 	ClientLevel ClientLevel `json:"client_level,omitempty,omitzero"`
 
 	// Ending The gateway is stopping while it has clients, which wait for the next gateway on this host.
@@ -1823,7 +1823,7 @@ type ChangeCopiesRequest struct {
 	// certificate, the grant names no key, and only daemons that serve without TLS accept it.
 	ClientKey ClientKey `json:"client_key,omitempty,omitzero"`
 
-	// ClientLevel Graven's agents, gateways and commands send 3. The server refuses those that are older than 0.12.0, which send less (400).
+	// ClientLevel Graven's agents, gateways and commands send 3. A Go client that sends less counts as one from before 0.12.0, and is refused (400). To list a host, it may leave the level out.
 	ClientLevel ClientLevel `json:"client_level,omitempty,omitzero"`
 
 	// Complete Copies that lack nothing.
@@ -2020,7 +2020,7 @@ type ClientConnection struct {
 // certificate, the grant names no key, and only daemons that serve without TLS accept it.
 type ClientKey = string
 
-// ClientLevel Graven's agents, gateways and commands send 3. The server refuses those that are older than 0.12.0, which send less (400).
+// ClientLevel Graven's agents, gateways and commands send 3. A Go client that sends less counts as one from before 0.12.0, and is refused (400). To list a host, it may leave the level out.
 type ClientLevel = int32
 
 // ClientState A `writer` uses the disk. A `joining` client is the target of a live migration; with its first write, the source is `replaced`.
@@ -2099,7 +2099,7 @@ type Compression struct {
 	// Enabled The gateway compresses cold data.
 	Enabled bool `json:"enabled,omitempty,omitzero"`
 
-	// Examined Some data is compressed, or was found not to compress. Programs before 0.12.0 can't open the volume.
+	// Examined Some data is compressed, or was found not to compress.
 	Examined bool `json:"examined,omitempty,omitzero"`
 
 	// HeldBytes Data that stays as it is, because it is not newer than a snapshot with clones.
@@ -2639,7 +2639,7 @@ type EtcdMark struct {
 	Revision int64 `json:"revision"`
 
 	// RosterProof Authenticates the revision of the last change of any published volume's clients, which is in its last 16 digits. A daemon
-	// stores a higher one at once. Servers before 0.12.0 refuse it.
+	// stores a higher one at once.
 	RosterProof string `json:"roster_proof,omitempty,omitzero"`
 }
 
@@ -2877,7 +2877,7 @@ type GuestActivity struct {
 }
 
 // GuestRates The requests of guests, as gateways count them. Discards and zeroes count as writes without bytes. A volume
-// has its newest rates. Absent without requests, and for gateways before 0.10.0.
+// has its newest rates. Absent without requests.
 type GuestRates struct {
 	ReadBytesPerSecond float64 `json:"read_bytes_per_second"`
 
@@ -3053,7 +3053,7 @@ type HistoryPoint struct {
 	BytesPerSecond float64 `json:"bytes_per_second"`
 
 	// Guest The requests of guests, as gateways count them. Discards and zeroes count as writes without bytes. A volume
-	// has its newest rates. Absent without requests, and for gateways before 0.10.0.
+	// has its newest rates. Absent without requests.
 	Guest *GuestRates `json:"guest,omitempty"`
 
 	// Space Only in the history of the whole cluster.
@@ -3817,7 +3817,7 @@ type ListHostRequest struct {
 	// another host uses the volume.
 	Action HostAction `json:"action"`
 
-	// ClientLevel Graven's agents, gateways and commands send 3. The server refuses those that are older than 0.12.0, which send less (400).
+	// ClientLevel Graven's agents, gateways and commands send 3. A Go client that sends less counts as one from before 0.12.0, and is refused (400). To list a host, it may leave the level out.
 	ClientLevel ClientLevel `json:"client_level,omitempty,omitzero"`
 
 	// EntryID A new random ID for the entry. A request that is repeated with it changes nothing.
@@ -4154,7 +4154,7 @@ type OpenLogRequest struct {
 	// certificate, the grant names no key, and only daemons that serve without TLS accept it.
 	ClientKey ClientKey `json:"client_key,omitempty,omitzero"`
 
-	// ClientLevel Graven's agents, gateways and commands send 3. The server refuses those that are older than 0.12.0, which send less (400).
+	// ClientLevel Graven's agents, gateways and commands send 3. A Go client that sends less counts as one from before 0.12.0, and is refused (400). To list a host, it may leave the level out.
 	ClientLevel ClientLevel `json:"client_level,omitempty,omitzero"`
 
 	// Clone Set with `volume` by a gateway that knows that the volume is a clone. Servers of 0.12.0 open the log of a clone only with it.
@@ -4688,7 +4688,7 @@ type Protection struct {
 	NextSnapshotAt *time.Time          `json:"next_snapshot_at,omitempty"`
 
 	// Parties The groups of clients for which `together` was set. Two volumes with the same `together` are in one group if
-	// they have the same owner, or a party in common. Absent without `together`, and from servers before 0.12.0.
+	// they have the same owner, or a party in common. Absent without `together`.
 	Parties *[]string `json:"parties,omitempty"`
 
 	// Partners By policy, the series of the group's other volumes that have the policy. Only `GET …/protection` has it.
@@ -5443,7 +5443,7 @@ type ReportStoreRequest struct {
 	// Audits The daemon audits copies when an answer asks for it.
 	Audits bool `json:"audits,omitempty,omitzero"`
 
-	// ClientLevel Graven's agents, gateways and commands send 3. The server refuses those that are older than 0.12.0, which send less (400).
+	// ClientLevel Graven's agents, gateways and commands send 3. A Go client that sends less counts as one from before 0.12.0, and is refused (400). To list a host, it may leave the level out.
 	ClientLevel ClientLevel `json:"client_level,omitempty,omitzero"`
 
 	// Copies All copies on the disk.
@@ -5986,10 +5986,10 @@ type Space struct {
 	// HostLoss Whether the other hosts could take the copies of any one host. They could if both counts are 0.
 	HostLoss HostLoss `json:"host_loss"`
 
-	// MaxFillPercent The fill at which rebuilds, moves and jobs stop writing to a disk. Servers before 0.12.0 leave it out.
+	// MaxFillPercent The fill at which rebuilds, moves and jobs stop writing to a disk.
 	MaxFillPercent int `json:"max_fill_percent,omitempty,omitzero"`
 
-	// NearlyFullPercent The fill above which a disk is nearly full. Servers before 0.12.0 leave it out.
+	// NearlyFullPercent The fill above which a disk is nearly full.
 	NearlyFullPercent int `json:"nearly_full_percent,omitempty,omitzero"`
 
 	// PromisedBytes The sum of the volumes' sizes.
@@ -6068,7 +6068,7 @@ type Status struct {
 	ClusterID string       `json:"cluster_id"`
 	Daemons   DaemonCounts `json:"daemons"`
 
-	// Etcd Absent if etcd runs inside the server, as in `graven dev`. This and the next two fields are absent from servers before 0.9.0.
+	// Etcd Absent if etcd runs inside the server, as in `graven dev`.
 	Etcd *EtcdStatus `json:"etcd,omitempty"`
 
 	// Hosts A daemon's host is its label `host`, or else its ID.
@@ -6149,7 +6149,7 @@ type EtcdMember struct {
 	State string `json:"state"`
 }
 
-// EtcdStatus Absent if etcd runs inside the server, as in `graven dev`. This and the next two fields are absent from servers before 0.9.0.
+// EtcdStatus Absent if etcd runs inside the server, as in `graven dev`.
 type EtcdStatus struct {
 	Members []EtcdMember `json:"members"`
 
@@ -6617,7 +6617,7 @@ type Volume struct {
 	FormerStores []FormerStore `json:"former_stores,omitempty,omitzero"`
 
 	// Guest The requests of guests, as gateways count them. Discards and zeroes count as writes without bytes. A volume
-	// has its newest rates. Absent without requests, and for gateways before 0.10.0.
+	// has its newest rates. Absent without requests.
 	Guest *GuestRates `json:"guest,omitempty"`
 
 	// Host The host of the volume's gateway, also of a lost gateway; absent if there is none.
@@ -6630,7 +6630,7 @@ type Volume struct {
 	Hosts []VolumeHost `json:"hosts,omitempty,omitzero"`
 
 	// IndependentCopies How many copies count in the weakest part of the volume and its origins: they are complete, available, in different failure domains,
-	// and on daemons with the volume's labels. Absent for other stores, for a volume that was never opened, and from servers before 0.10.0.
+	// and on daemons with the volume's labels. Absent for other stores, and for a volume that was never opened.
 	IndependentCopies *int32 `json:"independent_copies,omitempty"`
 
 	// InitialFormat The format in which the volume's first gateway makes the disk; `format_version` in the report says what it has now.

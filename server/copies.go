@@ -56,7 +56,8 @@ func (s *Server) ChangeCopies(
 	got, err := s.store.ChangeCopies(ctx, r.Volume, store.ChangeCopiesRequest{
 		Writer: store.WriterRef{WriterID: b.WriterID, Epoch: uint64(b.Epoch), Nonce: b.Nonce, ClientKey: clientKey(ctx, b.ClientKey)},
 		Number: b.Number, Adopt: b.Adopt, Incomplete: b.Incomplete, Complete: b.Complete, Remove: b.Remove, Add: b.Add, Unlisted: b.Unlisted,
-		Part: b.Part, Create: b.Create, FullDisks: b.FullDisks, Abandon: b.Abandon, Parts: b.Parts, Discover: b.Discover,
+		Part: b.Part, Create: b.Create, FullDisks: b.FullDisks, Abandon: b.Abandon,
+		Parts: b.Parts, Discover: b.Discover,
 	})
 	if err != nil {
 		return nil, err

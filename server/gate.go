@@ -21,7 +21,7 @@ type tooOldError struct{}
 
 func (tooOldError) Error() string {
 	return "this program is older than " + release.Oldest + ", and the cluster runs " + release.Version() +
-		": upgrade the program; nothing was changed"
+		": upgrade it"
 }
 
 func (tooOldError) Unwrap() error { return store.ErrInvalid }

@@ -20,14 +20,15 @@ func TestGate(t *testing.T) {
 		t.Fatalf("create: %d %s", a.status, a.body)
 	}
 	log, entry := "/v1/logs/"+get[openapi.Volume](c, "/v1/volumes/v1").Log.LogID, uuid.NewString()
-	const golang, curl = "Go-http-client/1.1", "curl/8"
+	const golang, curl, hosts = "Go-http-client/1.1", "curl/8", "/v1/volumes/v1/hosts"
 	isRefused := func(agent, method, path, body string) bool {
 		before := c.contents()
 		a := c.do(method, path, body, "User-Agent", agent)
 		if !strings.Contains(string(a.body), "this program is older than 0.12.0") {
 			return false
 		}
-		if c.unchanged(before); a.status != http.StatusBadRequest {
+		c.unchanged(before)
+		if a.status != http.StatusBadRequest {
 			t.Errorf("%s %s: got the status %d, want 400", method, path, a.status)
 		}
 		return true
@@ -37,13 +38,14 @@ func TestGate(t *testing.T) {
 		method, path, body string
 		needsLevel         bool
 	}{
-		{http.MethodPost, "/v1/volumes/v1/hosts", `{"action":"takeover","host":"h","entry_id":"` + entry + `"%s}`, false},
-		{http.MethodPut, "/v1/volumes/v1/hosts/" + entry, `{"address":"127.0.0.1:1"%s}`, true},
+		{http.MethodPost, hosts, `{"action":"takeover","host":"h","entry_id":"` + entry + `"%s}`, false},
+		{http.MethodPut, hosts + "/" + entry, `{"address":"127.0.0.1:1"%s}`, true},
 		{http.MethodPost, log + "/open", `{"writer":{"host":"h","pid":1},"volume":true,"takeover":true%s}`, true},
 		{http.MethodPost, "/v1/volumes/v1/copies", `{"number":1%s}`, true},
 		{http.MethodPut, "/v1/daemons/d1/store", storeReport(uuid.NewString(), "%s"), true},
 	} {
-		for level, want := range map[string]bool{"": r.needsLevel, `,"client_level":2`: true, `,"client_level":3`: false} {
+		levels := map[string]bool{"": r.needsLevel, `,"client_level":2`: true, `,"client_level":3`: false}
+		for level, want := range levels {
 			text := fmt.Sprintf(r.body, level)
 			if got := isRefused(golang, r.method, r.path, text); got != want {
 				t.Errorf("%s %s %s: refused is %t, want %t", r.method, r.path, text, got, want)
@@ -53,7 +55,8 @@ func TestGate(t *testing.T) {
 			}
 		}
 	}
-	if isRefused(golang, http.MethodPost, "/v1/logs/"+c.createLog("l1").LogID+"/open", `{"writer":{"host":"h","pid":1}}`) {
+	plain := "/v1/logs/" + c.createLog("l1").LogID
+	if isRefused(golang, http.MethodPost, plain+"/open", `{"writer":{"host":"h","pid":1}}`) {
 		t.Error("the writer of a plain log is refused")
 	}
 
@@ -71,7 +74,8 @@ func TestGate(t *testing.T) {
 		if a := c.do(http.MethodPut, path, text); a.status != http.StatusOK {
 			t.Errorf("curl registers a daemon of %q: %d %s", version, a.status, a.body)
 		}
-		if got := isRefused(golang, http.MethodPost, path+"/heartbeat", `{"incarnation":1,"free_bytes":1}`); got != want {
+		got := isRefused(golang, http.MethodPost, path+"/heartbeat", `{"incarnation":1,"free_bytes":1}`)
+		if got != want {
 			t.Errorf("a heartbeat of %q: refused is %t, want %t", version, got, want)
 		}
 	}

@@ -98,8 +98,13 @@ func TestAgentVersions(t *testing.T) {
 		d.Labels, d.Version = map[string]string{"host": host}, version
 		return &d
 	}
-	got := agentVersions([]*store.Daemon{on("h3", "0.9.0"), on("h2", "0.8.0"), on("h1", "0.9.0"), on("h1", "0.9.0")})
-	want := []openapi.VersionCount{{Version: "0.9.0", Hosts: []string{"h1", "h3"}, Count: 2}, {Version: "0.8.0", Hosts: []string{"h2"}, Count: 1}}
+	got := agentVersions([]*store.Daemon{
+		on("h3", "0.13.0"), on("h2", "0.12.0"), on("h1", "0.13.0"), on("h1", "0.13.0"),
+	})
+	want := []openapi.VersionCount{
+		{Version: "0.13.0", Hosts: []string{"h1", "h3"}, Count: 2},
+		{Version: "0.12.0", Hosts: []string{"h2"}, Count: 1},
+	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Error(diff)
 	}

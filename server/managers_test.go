@@ -94,7 +94,7 @@ func TestTargetThatNoManagerKnowsIsAnAlarm(t *testing.T) {
 	for i, step := range []struct{ report, announced, want string }{
 		{`{}`, "far own", ""},
 		{`{}`, "far own", ""},
-		{`{}`, "far own", ""}, // the managers of 0.11.0 don't say
+		{`{}`, "far own", ""}, // a stored report may not say
 		{`{"targets": ["far"]}`, "far own", ""},
 		{`{"targets": ["far"]}`, "far own", ""},
 		{`{"targets": ["far"]}`, "far own", stray},

@@ -56,7 +56,7 @@ func (s *Server) CreateVolume(
 // recordVolume creates a volume's records and its log. The first gateway makes the disk.
 func (s *Server) recordVolume(ctx context.Context, b openapi.CreateVolumeRequest, key string) (*store.Volume, error) {
 	hashed := b
-	hashed.LogCapacityBytes = cmp.Or(b.LogCapacityBytes, defaultVolumeLog) // the predecessor's servers must compute the same hash
+	hashed.LogCapacityBytes = cmp.Or(b.LogCapacityBytes, defaultVolumeLog) // as servers of 0.12.0 do
 	hash, err := hashOf(hashed)
 	if err != nil {
 		return nil, err

@@ -34,7 +34,8 @@ func openRequest(ctx context.Context, log string, b *openapi.OpenLogRequest) (st
 	return store.OpenLogRequest{
 		Log: log, Name: b.Writer.Name, Host: b.Writer.Host, PID: int(b.Writer.PID), Role: b.Role,
 		Takeover: b.Takeover, TakeoverFrom: b.TakeoverFrom, Volume: b.Volume, Clone: b.Clone, KeepsClones: b.KeepsClones, HostEntry: b.HostEntry, Writes: b.Writes,
-		Socket: b.Socket, Holder: b.Holder, TenureEpoch: uint64(b.TenureEpoch), Rewrites: b.Rewrites, ClientLevel: int(b.ClientLevel), Recovering: b.Recovering, MinEpoch: uint64(b.MinEpoch),
+		Socket: b.Socket, Holder: b.Holder, TenureEpoch: uint64(b.TenureEpoch), Rewrites: b.Rewrites,
+		ClientLevel: int(b.ClientLevel), Recovering: b.Recovering, MinEpoch: uint64(b.MinEpoch),
 		TakesJobs: strings.Join(deref(b.TakesJobs), ","), LeaseTTL: ttl, ClientKey: clientKey(ctx, b.ClientKey),
 	}, err
 }

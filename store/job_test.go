@@ -413,7 +413,7 @@ func TestWhoGetsAJob(t *testing.T) {
 
 	older := open(t, s, v.Log.LogID, asGateway)
 	job = makeJob(t, s, jobReq("grow", v))
-	wantClaim(t, s, "any agent asks a gateway that takes no jobs", ClaimJobRequest{DaemonID: far, ClaimID: again.ClaimID}, job)
+	wantClaim(t, s, "any agent asks such a gateway", ClaimJobRequest{DaemonID: far, ClaimID: again.ClaimID}, job)
 	check(t, posted(s.ReportJob(t.Context(), job.JobID, JobReport{ClaimID: again.ClaimID, State: JobDone})))
 
 	gateway := open(t, s, v.Log.LogID, func(r *OpenLogRequest) { r.Volume, r.Takeover, r.TakesJobs = true, true, "snapshot,grow" })

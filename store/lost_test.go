@@ -38,7 +38,10 @@ type lostAnswer struct {
 type lostCall = func(ctx context.Context, s *Store) (any, error)
 
 func lostAnswers() []lostAnswer {
-	return slices.Concat(lostOfDaemons(), lostOfLogs(), lostOfReplacements(), lostOfTasks(), lostOfLeaders(), lostOfTheCluster(), lostOfKeys(), lostOfVolumes(), lostOfSnapshots(), lostOfTransfers(), lostOfRetired(), lostOfFlatten(), lostOfCopies(), lostOfDisks(), lostOfMoves(), lostOfHosts(), lostOfBlockSizes(), lostOfCopyPolicies(), lostOfOutages(), lostOfSchema(), lostOfJobs(), lostOfPublications(), lostOfMaintenance(),
+	return slices.Concat(lostOfDaemons(), lostOfLogs(), lostOfReplacements(), lostOfTasks(), lostOfLeaders(),
+		lostOfTheCluster(), lostOfKeys(), lostOfVolumes(), lostOfSnapshots(), lostOfTransfers(), lostOfRetired(),
+		lostOfFlatten(), lostOfCopies(), lostOfDisks(), lostOfMoves(), lostOfHosts(), lostOfBlockSizes(),
+		lostOfCopyPolicies(), lostOfOutages(), lostOfSchema(), lostOfJobs(), lostOfPublications(), lostOfMaintenance(),
 		lostOfQuotas(), lostOfProtection(), lostOfVolumeKeys())
 }
 

@@ -143,7 +143,7 @@ type OpenLogRequest struct {
 	// Volume is set by a volume's gateway. Others can't open the volume's log, except to recover
 	// it.
 	Volume bool `json:"volume,omitempty"`
-	// Clone and KeepsClones only matter to the predecessor, with whose servers the request must have the same hash.
+	// Clone and KeepsClones matter only to 0.12.0, with whose servers the request must have the same hash.
 	Clone       bool `json:"clone,omitempty"`
 	KeepsClones bool `json:"keeps_clones,omitempty"`
 	// HostEntry is the gateway's entry in the volume's list of hosts, and Writes says that its

@@ -173,7 +173,8 @@ func schemaRaces() []race {
 			p.before = func() error {
 				return loaded(other.rollback.LoadIdentity(t.Context(), rollback.NewGeneration{Least: 1}))
 			}
-			return errors.Join(useRelease(p.in(t.Context()), edge), equal("life", recordedCluster(t, other).Generation, 1))
+			err := useRelease(p.in(t.Context()), edge)
+			return errors.Join(err, equal("life", recordedCluster(t, other).Generation, 1))
 		}},
 		{"raise", "the predecessor starts", schema.TableServers, func(t *testing.T, p *plan) error {
 			edge, other := jobPair(t)
@@ -188,11 +189,12 @@ func schemaRaces() []race {
 }
 
 func lostOfSchema() []lostAnswer {
-	return []lostAnswer{{action: "raise", servers: jobPair, stage: func(t *testing.T, s *Store) (lostCall, func() error) {
+	stage := func(t *testing.T, s *Store) (lostCall, func() error) {
 		before := versionOf(t, s, schema.KeyCluster)
 		return func(ctx context.Context, s *Store) (any, error) { return nil, useRelease(ctx, s) }, func() error {
 			return errors.Join(equal("version", recordedCluster(t, s).V, schema.RaisedClusterVersion),
 				equal("writes", versionOf(t, s, schema.KeyCluster), before+1))
 		}
-	}}}
+	}
+	return []lostAnswer{{action: "raise", servers: jobPair, stage: stage}}
 }

@@ -83,7 +83,9 @@ func (t *tables) set(e etcd.Entry, now time.Time) error {
 	case schema.TableVolumeReports:
 		return view.Load(e, func(rec *schema.VolumeReportRecord) { t.setVolumeReport(id, &rec.VolumeReport, now) })
 	case schema.TableSnapshots:
-		return view.Load(e, func(rec *schema.SnapshotsRecord) { t.changeSnapshots(id, func(r *snapshotRow) { r.base = rec }) })
+		return view.Load(e, func(rec *schema.SnapshotsRecord) {
+			t.changeSnapshots(id, func(r *snapshotRow) { r.base = rec })
+		})
 	case schema.TableSnapshotChanges:
 		return view.Load(e, func(rec *schema.SnapshotChangesRecord) {
 			t.changeSnapshots(id, func(r *snapshotRow) { r.changes = rec })

@@ -80,7 +80,8 @@ func TestInterruptedDeletion(t *testing.T) {
 		answered(cloning(ctx, s, cloneReq(t, s, v)), ErrConflict)); err != nil {
 		t.Fatal(err)
 	}
-	if err := s.ReportSnapshots(ctx, v.VolumeID, ref(open(t, s, v.Log.LogID, asCommand)), listed(1, r.Snapshots...)); err != nil {
+	command := ref(open(t, s, v.Log.LogID, asCommand))
+	if err := s.ReportSnapshots(ctx, v.VolumeID, command, listed(1, r.Snapshots...)); err != nil {
 		t.Fatal(err)
 	}
 	makeClone(t, s, v)

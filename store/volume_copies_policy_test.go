@@ -64,7 +64,7 @@ func copyPolicyRaces() []race {
 	return []race{
 		{"SetCopyPolicy", "given to another", schema.TableLogs, func(t *testing.T, p *plan) error {
 			v, _ := idleDiskVolume(t, s)
-			giveTo := func(owner string) error { // without the volume's record, so that only the log's comparison stands
+			giveTo := func(owner string) error { // by hand, so that only the log's comparison stands
 				rec, e := recordOf[schema.LogRecord](t, schema.PrefixLogs+v.Log.LogID)
 				rec.Owner = owner
 				return byHand(t.Context(), e.Key, *rec)

@@ -14,11 +14,13 @@ func TestEveryOpenedVolumeHasFormat3(t *testing.T) {
 	check(t, err)
 	key := schema.PrefixVolumes + v.VolumeID
 	rec, _ := recordIn[schema.VolumeRecord](t, s, key)
-	check(t, equal("a new volume is staged", rec.IsStaged(), true), equal("its version", rec.V, schema.StagedVersion))
+	check(t, equal("a new volume is staged", rec.IsStaged(), true),
+		equal("its version", rec.V, schema.StagedVersion))
 
 	rec.V, rec.InitialFormat = schema.Version, 2
 	putAll(t, s, txn.Put(key, *rec))
 	open(t, s, v.Log.LogID, asGateway)
 	rec, _ = recordIn[schema.VolumeRecord](t, s, key)
-	check(t, equal("a stored volume is staged", rec.IsStaged(), true), equal("its version", rec.V, schema.StagedVersion))
+	check(t, equal("a stored volume is staged", rec.IsStaged(), true),
+		equal("its version", rec.V, schema.StagedVersion))
 }

@@ -63,8 +63,7 @@ func publicHosts(h *records.Hosts) *VolumeHosts {
 	return out
 }
 
-// digest omits the fields that change only together with the writer. The predecessor's servers must compute the same
-// version.
+// digest omits the fields that change only together with the writer. Servers of 0.12.0 must compute the same version.
 func (h *VolumeHosts) digest() string {
 	known := *h
 	known.Entries, known.Rewritten, known.Tenure = slices.Clone(h.Entries), false, hostlist.Tenure{}

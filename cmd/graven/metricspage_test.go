@@ -156,7 +156,7 @@ func TestAlertRules(t *testing.T) {
 			t.Errorf("alarm %s has no series, or no row with its severity in the docs: %q", kind, m)
 			continue
 		}
-		if kind == "no-spare-room" { // GravenNoRoomToRebuild is its alert, and also works with servers of 0.9.0
+		if kind == "no-spare-room" { // GravenNoRoomToRebuild is its alert
 			continue
 		}
 		name := "Graven"

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 
-	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -63,12 +62,4 @@ func FetchAll(fetch func(from *string, limit *int32) (openapi.Response, error)) 
 		}
 		from = &page.Continue
 	}
-}
-
-// OlderServer adds a hint to the error that a server gives for a route that it does not have.
-func OlderServer(err error) error {
-	if openapi.IsProblem(err, openapi.ProblemNotFound) {
-		return fault.WithHint(err, "if the volume is still there, the API server is too old for this command: upgrade it")
-	}
-	return err
 }

@@ -92,8 +92,6 @@ func setOwner(
 		_, err = Checked(api.SetLogOwnerWithResponse(ctx, log, params, *r))
 	}
 	switch {
-	case openapi.IsProblem(err, openapi.ProblemNotFound):
-		return openapi.Log{}, fault.WithHint(err, "if the log is there, the API server is too old for this command: upgrade it")
 	case openapi.IsProblem(err, openapi.ProblemLogInUse):
 		return openapi.Log{}, fault.WithHint(err, "stop that writer first, or only add groups")
 	case err != nil:

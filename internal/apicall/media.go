@@ -6,7 +6,7 @@ import (
 	"github.com/gravenio/graven/openapi"
 )
 
-// FormerBlockSize is the logical block size of every attached disk in releases whose servers name none.
+// FormerBlockSize is the logical block size of a disk whose stored record names none.
 const FormerBlockSize = 4096
 
 // VolatileWarning is for a new log in memory that the user has not asked for.

@@ -8,8 +8,8 @@ import (
 	"github.com/gravenio/graven/openapi"
 )
 
-// Jobs and logs name their owners twice: in fields for programs, and in a text for users. Releases
-// before 0.10.0 have only the text, and parse it. So its form must stay, and only this file reads it.
+// Jobs and logs name their owners twice: in fields for programs, and in a text for users. Stored records may have only
+// the text, and only this file reads it.
 
 // The roles of a job's owner.
 const (

@@ -10,7 +10,7 @@ type Report struct {
 	KitLacks []string `json:"kit_lacks,omitempty"`
 	// Unshared is what the next report assumes of a host that is down.
 	Unshared []Unshared `json:"unshared,omitempty"`
-	// Targets names the backup targets of which any manager has a file. It is nil in the reports of 0.11.0.
+	// Targets names the backup targets of which any manager has a file. A stored report may lack it.
 	Targets []string `json:"targets"`
 }
 

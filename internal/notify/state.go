@@ -54,7 +54,7 @@ type record struct {
 	Offered bool `json:"offered,omitempty"`
 	// At is the sender's time. It relates the other times to the clock of the next sender.
 	At time.Time `json:"at,omitzero"`
-	// Serial counts the writes of the record, also across a restore of etcd. A server of 0.11.0 drops it.
+	// Serial counts the writes of the record, also across a restore of etcd.
 	Serial int64 `json:"serial,omitempty"`
 
 	Notices []*notice            `json:"notices,omitempty"`

@@ -8,8 +8,9 @@
 //
 // # What it assumes
 //
-// releases.txt is well formed, which the package's tests check. Versions are for people: processes
-// agree on formats by the formats' own version numbers, and never compare release numbers.
+// releases.txt is well formed, which the package's tests check. Processes agree on formats by the formats' own version
+// numbers. Only the gate compares release numbers: see [Oldest]. predecessor.go lists what that release needs of this
+// source.
 //
 // # Concurrency
 //

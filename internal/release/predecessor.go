@@ -1,7 +1,34 @@
 package release
 
 // This file lists what exists only so that 0.12.0, the predecessor, runs beside this source. The release that raises
-// [Oldest] can delete each item.
+// [Oldest] can delete each item. A reader of stored data is no such item: it stays.
+//
+// For its API servers:
+//
+//   - The constants below, and client_level in requests and records. The gate in server/gate.go then needs another sign
+//     of a client's release.
+//   - Clients send clone and keeps_clones with an open, and the store records WriterRecord.KeepsClones.
+//   - apicall.AsStep adds the header Prefer: graven-step.
+//   - apiclient.Volumes.Download sends checked=true, because its default differs.
+//   - The calls of apiclient.Optional, for copy_of and of_cluster.
+//   - All servers must compute the same hashes: VolumeHosts.digest in the store omits fields, and Server.recordVolume
+//     fills in the log's capacity.
+//   - Agents announce audits and describes with their disks, and name jobkind.Undo and imported.CleanupKind among their
+//     kinds of jobs.
+//
+// For its agents, gateways and commands:
+//
+//   - server.isStepOf12 takes Prefer: graven-step for a step.
+//   - The routes for single settings of a volume, such as its limits and its policy of copies, beside the PATCH.
+//   - Reports carry damage as the texts of package damagetext, which it parses.
+//   - Servers answer a disk's report with several_disks, and accept upgrades in an open.
+//   - A volume's record and its description have initial_format, which store.raiseFormat raises. Its gateways stage
+//     writes only then.
+//   - Its gateways leave a volume in format 1. So the store refuses to compress such a volume, and package manage has a
+//     hint for its snapshots.
+//   - manage.Manager.Upgrade asks for at least format 2, because its agents refuse format 3 for a bucket.
+//   - A disk above volume.largeDisk begins with a checkpoint, whose encoding its gateways continue.
+//   - A description has some options at its top level instead of in its spec, where its adoption reads them.
 
 const (
 	// PredecessorLevel is the level that its API servers announce. They withhold features while a server announces

@@ -53,17 +53,8 @@ func IsBefore(reported, version string) bool {
 	return at(number) >= 0 && at(number) < at(version)
 }
 
-// OldestServer is the oldest release of API servers for which clients and gateways have fallbacks.
-const OldestServer = "0.8.0"
-
-// IsOutdated reports whether a server has reported the version of a release before [OldestServer].
-// Releases before 0.7.0 report a commit, or "unknown".
-func IsOutdated(reported string) bool {
-	return reported == "unknown" || byCommit.MatchString(reported) || IsBefore(reported, OldestServer)
-}
-
-// byCommit matches how programs before 0.7.0 report their version: as a commit if make built them,
-// or as Go's pseudo-version of a commit.
+// byCommit matches the versions that the first releases have left in stored records: as a commit if make built them, or
+// as Go's pseudo-version of a commit.
 var byCommit = regexp.MustCompile(`^(?:v0\.0\.0-[0-9]{14}-)?([0-9a-f]{7,40})$`)
 
 // Number returns the release number for the version that a process has reported, if the process

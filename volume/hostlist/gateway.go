@@ -72,14 +72,13 @@ func (g Gateway) unlisted(l List, writer string) Step {
 	return Wait
 }
 
-// isNewer reports whether the gateway has opened the log after the list's last change, through an
-// older API server that does not maintain lists.
+// isNewer reports whether the gateway has opened the log after the list's last change, because it has no entry.
 func (g Gateway) isNewer(writer string) bool {
 	return g.Entry == "" && (writer == "" || writer == g.Host)
 }
 
-// LeftBehind estimates [Gateway.Stale] from the last host's name, for gateways and API servers older
-// than 0.9.0, which know no tenures. It misses another host's stay if the volume has returned since.
+// LeftBehind estimates [Gateway.Stale] from the last host's name, for stored records and notes without tenures. It
+// misses another host's stay if the volume has returned since.
 func (g Gateway) LeftBehind(l List, writer string) bool {
 	switch {
 	case g.Rewritten && !g.Open:

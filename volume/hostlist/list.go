@@ -92,7 +92,7 @@ func (l List) Join(e Entry, now Now) (List, error) {
 	case !now.Gateway:
 		return l, refuse(ErrNoSource, "no gateway serves it")
 	case l.Index(now.Writer) < 0:
-		return l, refuse(ErrNoSource, "its gateway on host %s is older than 0.4.0, or has just lost the volume", now.Writer)
+		return l, refuse(ErrNoSource, "its gateway on host %s has just lost the volume", now.Writer)
 	case i == 0 && len(l.Entries) == 1:
 		return l, refuse(ErrNoSource, "it is on host %s already", e.Host)
 	case i == 0: // the guest migrates back, so it runs on the other host and has only read there
@@ -188,8 +188,7 @@ func (l List) Open(id string, writes bool, now Now) (next List, fences bool, err
 	return next, (i == 0 || writes) && now.Gateway && now.Writer != next.Last, nil
 }
 
-// OpenUnlisted is Open for a gateway older than 0.4.0, which has no entry. Such a gateway must
-// still respect pinned entries.
+// OpenUnlisted is Open for a gateway that has no entry. Such a gateway must still respect pinned entries.
 func (l List) OpenUnlisted(host string, takeover bool) (List, error) {
 	i := l.Index(host)
 	switch {

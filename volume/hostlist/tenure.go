@@ -3,10 +3,10 @@ package hostlist
 import "slices"
 
 // Tenure names the last writer that was allowed to change a volume's disk. Each open of the log by
-// a gateway, or by a command that rewrites the disk, begins a tenure. The zero value is unknown: an
-// API server older than 0.9.0 has written the record.
+// a gateway, or by a command that rewrites the disk, begins a tenure. The zero value is unknown: a stored record may
+// lack it.
 type Tenure struct {
-	// Holder is the name that the gateways on one socket share; "" for a gateway older than 0.9.0.
+	// Holder is the name that the gateways on one socket share; a stored record may lack it.
 	Holder string `json:"holder,omitempty"`
 	Epoch  uint64 `json:"epoch,omitempty"` // of the open
 	// Restored says that a restore of etcd has lost the holder. Epoch is the last epoch that the
@@ -86,13 +86,13 @@ func (g Gateway) Stale(c Claim, now Tenure, l List, writer string) bool {
 		return g.LeftBehind(l, writer)
 	case c.Holds(now), g.Open && now.Epoch <= c.Epoch:
 		return false
-	case c.Epoch == 0 && c.Target.IsZero(): // an older gateway has served them
+	case c.Epoch == 0 && c.Target.IsZero(): // their stored notes have no tenure
 		return g.LeftBehind(l, writer)
 	case g.Joined: // the restore has emptied the list
 		return !c.Source.covers(now)
 	case i < 0:
 		return true
-	case l.Entries[i].Tenure.IsZero(): // an older server has written the list
+	case l.Entries[i].Tenure.IsZero(): // a stored list may have none
 		return g.LeftBehind(l, writer)
 	default:
 		return !c.Holds(l.Entries[i].Tenure) && l.Entries[i].Tenure != c.Target

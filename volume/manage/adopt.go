@@ -276,7 +276,7 @@ func (r *adopter) adopt(ctx context.Context, s *adoption.Step, store openapi.Vol
 		}
 		inherited := spec.Without(spec.Inheritable(*req.Inherited, spec.Of(&req)), r.o.Without...)
 		req.Inherited = new(spec.Without(inherited, "owner"))
-		rsp, err := apicall.Checked(r.API.CreateVolumeWithResponse(mayInherit(ctx),
+		rsp, err := apicall.Checked(r.API.CreateVolumeWithResponse(ctx,
 			&openapi.CreateVolumeParams{IdempotencyKey: &key}, req))
 		if err != nil {
 			return out, err

@@ -29,7 +29,7 @@ const (
 // dies, an agent or the volume's gateway completes the job. If the context ends, the job ends, too,
 // except for a move that another owner can continue; a notice says which is the case.
 //
-// An operation runs without a job if the control plane refuses the job, or has no jobs.
+// An operation runs without a job if the control plane refuses the job.
 func (m *Manager) WithJobs() *Manager {
 	with := *m
 	with.asJobs = true
@@ -81,7 +81,7 @@ func (m *Manager) do(ctx context.Context, c *gateway.Cluster, op operation) erro
 		return nil
 	case openapi.IsProblem(err, openapi.ProblemLosesData): // the volume has changed since the checks
 		return losesDataf("%w", err)
-	case deletes && openapi.IsProblem(err, openapi.ProblemJobConflict): // older servers would delete under that job
+	case deletes && openapi.IsProblem(err, openapi.ProblemJobConflict): // it stops each deletion
 		return err
 	case err == nil, isRefusal(err):
 		return o.withoutJob(ctx)
@@ -105,8 +105,7 @@ func isRefusal(err error) bool {
 	return answered && !gateway.IsUnreachable(err) || errors.Is(err, apiclient.ErrNoJobs)
 }
 
-// isGone reports whether a request has failed because the volume no longer exists. Servers
-// without jobs give the same answer for their missing routes.
+// isGone reports whether a request has failed because the volume no longer exists.
 func (o *caller) isGone(ctx context.Context, err error) bool {
 	if !openapi.IsProblem(err, openapi.ProblemNotFound) {
 		return false

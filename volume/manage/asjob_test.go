@@ -194,15 +194,15 @@ func TestOperationsOutlastTheirClaims(t *testing.T) {
 	wantDone(t, jobs, func(job *openapi.Job) bool { return job.Attempts > 1 })
 }
 
-func TestOperationsWithOlderServers(t *testing.T) {
+func TestOperationsWhoseJobsAreRefused(t *testing.T) {
 	t.Parallel()
 	jobs := wholeLife(t, func(w http.ResponseWriter, r *http.Request) bool {
-		if !strings.HasPrefix(r.URL.Path, "/v1/job") {
+		if r.Method != http.MethodPost || r.URL.Path != "/v1/jobs" {
 			return false
 		}
 		w.Header().Set("Content-Type", "application/problem+json")
-		w.WriteHeader(http.StatusNotFound)
-		_, _ = w.Write([]byte(`{"type":"urn:graven:problem:not-found","title":"Not found","status":404,"detail":"the API has no such path"}`))
+		w.WriteHeader(http.StatusConflict)
+		_, _ = w.Write([]byte(`{"type":"urn:graven:problem:jobs-unavailable","status":409}`))
 		return true
 	})
 	if len(jobs) > 0 {

@@ -125,8 +125,7 @@ func (s *siteVolume) Confirm(ctx context.Context) error {
 
 func (s *siteVolume) Report(ctx context.Context, r openapi.ReportProtectionRequest) error {
 	api := s.m.cluster.API
-	ctx = apiclient.Optional(apiclient.Repeatable(ctx), "source", "primary", "retention_error", "importing")
-	_, err := apicall.Checked(api.ReportProtectionWithResponse(ctx, s.id, r))
+	_, err := apicall.Checked(api.ReportProtectionWithResponse(apiclient.Repeatable(ctx), s.id, r))
 	return err
 }
 

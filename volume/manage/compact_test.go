@@ -16,8 +16,6 @@ import (
 	"github.com/gravenio/graven/volume/manage"
 )
 
-// These tests have clusters of their own, because the first compressed volume stops older servers permanently.
-
 // halfRandom returns data that compresses to half.
 func halfRandom(seed byte, size int) []byte {
 	b := randomBytes(seed, size)
@@ -194,28 +192,6 @@ func TestCompactionFollowsTheLastClone(t *testing.T) {
 	clone.delete(manage.DeleteOptions{})
 	if left := c.compact(d).Compression; left.HeldBytes+left.WaitingBytes > 0 || left.SavedBytes == 0 {
 		t.Errorf("without clones: %+v", left)
-	}
-}
-
-// The checkpoint of a snapshot stays as it was written, also after the volume's data was expanded.
-func TestAdoptedSnapshotRefusesOlderGateways(t *testing.T) {
-	long(t)
-	for _, on := range []bool{true, false} {
-		f := lostFolder{t, t.TempDir()}
-		c := newRestorable(t, f.dir)
-		d := c.imported(halfRandom(1, 1<<20), &on)
-		d.snapshot("s")
-		d.setCompress(false)
-		c.compact(d)
-		f.forget(d)
-		get(d.Adopt(t.Context(), f.dir, manage.AdoptOptions{All: true}.Quickly()))(t)
-
-		older := openapi.OpenLogRequest{Volume: true, ClientLevel: 2}
-		older.Writer = openapi.WriterInfo{Name: "older", Host: "h1", PID: 1}
-		_, err := apicall.Checked(c.api.OpenLogWithResponse(t.Context(), d.record().Log.LogID, nil, older))
-		if isRefused := err != nil && strings.Contains(err.Error(), "compressed data"); isRefused != on {
-			t.Errorf("an older gateway, if the volume had compress=%v: %v", on, err)
-		}
 	}
 }
 

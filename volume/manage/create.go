@@ -3,7 +3,6 @@ package manage
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"strings"
 
 	"github.com/google/uuid"
@@ -215,20 +214,12 @@ func (c *creation) record(ctx context.Context) error {
 	if openapi.IsProblem(err, openapi.ProblemNameTaken) {
 		err = c.resume(ctx, err)
 	}
-	if err == nil && apicall.InCluster(&c.made) && len(c.made.Copies) == 0 {
-		return c.withoutCopies(ctx)
-	}
 	return err
-}
-
-// mayInherit lets a creation go without what an older server can't inherit.
-func mayInherit(ctx context.Context) context.Context {
-	return apiclient.Optional(ctx, "inherited", "inherited_parties", "copy_of")
 }
 
 func (c *creation) post(ctx context.Context) error {
 	key := uuid.NewString()
-	rsp, err := apicall.Checked(c.API.CreateVolumeWithResponse(mayInherit(ctx),
+	rsp, err := apicall.Checked(c.API.CreateVolumeWithResponse(apiclient.Optional(ctx, "copy_of"),
 		&openapi.CreateVolumeParams{IdempotencyKey: &key}, c.request, apicall.AsStep))
 	if err != nil {
 		return apicall.NameHint(apicall.VolumeHint(err), c.request.Name)
@@ -284,17 +275,6 @@ func (c *creation) resume(ctx context.Context, taken error) error {
 	return taken
 }
 
-// withoutCopies deletes a new volume for which an API server of an older release has placed no
-// copies. It returns the error for the user.
-func (c *creation) withoutCopies(ctx context.Context) error {
-	v := &c.made
-	err := fmt.Errorf("volume %s was not created: an API server older than 0.4.0 answers, which can't place copies on the daemons' disks", v.Name)
-	if derr := deleteVolume(ctx, c.Cluster, v, false); derr != nil {
-		return fault.WithHint(fmt.Errorf("%w; its record is left: %w", err, derr), "upgrade all API servers, run `graven volume rm %s`, and repeat the command", v.Name)
-	}
-	return fault.WithHint(err, "upgrade all API servers, then repeat the command")
-}
-
 // warnUnmet names the inherited options that a new volume has not got.
 func warnUnmet(c *gateway.Cluster, v *openapi.Volume, inherited *spec.Spec) {
 	if inherited == nil {
@@ -311,7 +291,7 @@ func warnUnmet(c *gateway.Cluster, v *openapi.Volume, inherited *spec.Spec) {
 	}
 	if unmet := spec.Unmet(wanted, spec.OfVolume(v)); len(unmet) > 0 {
 		c.Feedback.Warnf("volume %s does not have its former %s, because this cluster lacks the hosts or the "+
-			"policies, has a host with an older release, or you lack the rights or the quota; see `graven volume set`",
+			"policies, or you lack the rights or the quota; see `graven volume set`",
 			v.Name, strings.Join(unmet, " "))
 	}
 }

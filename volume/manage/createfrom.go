@@ -119,7 +119,7 @@ func (c *creation) fromImage(ctx context.Context) error {
 
 // wasLeftUnfilled reports whether the volume was created for an import that has not ended. Only the volume itself says that for certain.
 func (c *target) wasLeftUnfilled(ctx context.Context) (left bool, err error) {
-	if _, err := c.findSnapshot(ctx, gateway.MarkName); err != nil && c.volume.UnfinishedImport == nil { // servers of older releases only list the mark
+	if _, err := c.findSnapshot(ctx, gateway.MarkName); err != nil && c.volume.UnfinishedImport == nil {
 		return false, nil //nolint:nilerr // nothing says so
 	}
 	err = c.open(ctx, "", func(v *volume.Volume) error {

@@ -1,11 +1,9 @@
 package manage
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/gravenio/graven/internal/apicall"
-	"github.com/gravenio/graven/internal/volumes/spec"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/internal/gateway"
@@ -38,10 +36,10 @@ func warnHostRisk(c *gateway.Cluster, v *openapi.Volume) {
 	}
 }
 
-// hostRisk returns the warning of warnHostRisk, or "". A server of 0.11.0 does not tell.
+// hostRisk returns the warning of warnHostRisk, or "".
 func hostRisk(v *openapi.Volume) string {
-	if risk := cmp.Or(v.HostRisk, spec.HostRisk(new(spec.OfVolume(v)))); risk != "" {
-		return "volume " + v.Name + ": " + risk
+	if v.HostRisk != "" {
+		return "volume " + v.Name + ": " + v.HostRisk
 	}
 	return ""
 }

@@ -161,21 +161,14 @@ func TestDeletionEndsAWaitingCreation(t *testing.T) {
 
 func TestDeletionReportsThatItCannotListJobs(t *testing.T) {
 	t.Parallel()
-	for _, older := range []bool{false, true} {
-		m := managerBehind(t, func(w http.ResponseWriter, r *http.Request) bool {
-			switch {
-			case r.URL.Path != "/v1/jobs":
-			case older: // the server lacks the route
-				r.URL.Path = "/v1/no-jobs"
-			default:
-				w.WriteHeader(http.StatusForbidden)
-				return true
-			}
-			return false
-		})
-		_, err := m.Delete(t.Context(), newName(), manage.DeleteOptions{})
-		if err == nil || errors.Is(err, manage.ErrNotFound) != older {
-			t.Errorf("with an older server: %t: %v", older, err)
+	m := managerBehind(t, func(w http.ResponseWriter, r *http.Request) bool {
+		if r.URL.Path == "/v1/jobs" {
+			w.WriteHeader(http.StatusForbidden)
 		}
+		return r.URL.Path == "/v1/jobs"
+	})
+	_, err := m.Delete(t.Context(), newName(), manage.DeleteOptions{})
+	if err == nil || errors.Is(err, manage.ErrNotFound) {
+		t.Errorf("got %v, want the refusal of the list", err)
 	}
 }

@@ -94,7 +94,7 @@ func (d *deletion) retire(ctx context.Context) error {
 		return fault.WithHint(err, "`graven volume serve %s` makes its disk, and `graven volume rm %s` deletes it; then repeat the command", d.v.Clones[i].Name, d.v.Clones[i].Name)
 	}
 	if err != nil {
-		return apicall.OlderServer(err)
+		return err
 	}
 	d.describeDeleted(ctx)
 	return d.prune(ctx, d.v.VolumeID, &left, "")

@@ -40,16 +40,17 @@ func (m *Manager) AddHost(ctx context.Context, name, host string, action openapi
 	}
 	r := openapi.ListHostRequest{Action: action, EntryID: uuid.NewString(), Host: cmp.Or(host, c.Hostname), Pin: true, ClientLevel: release.ClientLevel, Wanted: true}
 	now, err := apicall.Answer[openapi.VolumeHosts](
-		c.API.ListHostWithResponse(apiclient.Optional(apiclient.Repeatable(ctx), "client_level"), v.VolumeID, r))
+		c.API.ListHostWithResponse(apiclient.Repeatable(ctx), v.VolumeID, r))
 	switch {
 	case action == openapi.HostJoin && openapi.IsProblem(err, openapi.ProblemOtherHost):
 		return nil, fault.WithHint(err, "wait until the migration has ended; then stop the gateway on the host that the guest is not on, and run `graven volume release %s` there", v.Name)
 	case openapi.IsProblem(err, openapi.ProblemOtherHost):
 		return nil, fault.WithHint(err, "if its guest no longer runs there, `graven volume takeover %s` brings it to this host", v.Name)
 	case openapi.IsProblem(err, openapi.ProblemNotServed):
-		return nil, fault.WithHint(err, "join on the target of a live migration, while a gateway of 0.4.0 or later serves the source; for a guest that is off, run `graven volume takeover %s`", v.Name)
+		return nil, fault.WithHint(err, "join on the target of a live migration, while a gateway serves the source; "+
+			"for a guest that is off, run `graven volume takeover %s`", v.Name)
 	case err != nil:
-		return nil, apicall.OlderServer(err)
+		return nil, err
 	}
 	return &HostsResult{resultOf(c, &v), r.Host, r.EntryID, now.Hosts, nil}, nil
 }
@@ -69,7 +70,7 @@ func (m *Manager) RemoveHost(ctx context.Context, name, host, entryID string) (_
 	}
 	now, err := apicall.Answer[openapi.VolumeHosts](c.API.GetVolumeHostsWithResponse(ctx, v.VolumeID, nil))
 	if err != nil {
-		return nil, apicall.OlderServer(err)
+		return nil, err
 	}
 	i := slices.IndexFunc(now.Hosts, func(h openapi.VolumeHost) bool { return h.EntryID == entryID || entryID == "" && h.Host == host })
 	if i < 0 {

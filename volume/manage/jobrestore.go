@@ -151,7 +151,7 @@ func (j *job) createFrom(ctx context.Context, t *openTarget, b *backup.Backup, p
 	if inherited.Together != "" || j.request.Standby { // or else the user has chosen the group
 		o.inheritedParties = b.Volume.KnownParties()
 	}
-	o.Spec.Policies = nil // the server takes them from the job; for one of 0.10.0, restore sets them
+	o.Spec.Policies = nil // the server takes them from the job
 	inherits := b.MasterKey != "" && o.Spec.MasterKey == "" && (o.Spec.Encrypt == nil || *o.Spec.Encrypt)
 	if inherits {
 		if o.MasterKey, err = t.lastMasterKey(ctx, b); err != nil {

@@ -22,7 +22,7 @@ func setLimits(ctx context.Context, c *gateway.Cluster, v *openapi.Volume, chang
 	}
 	body := openapi.SetVolumeLimitsRequest(v.Limits)
 	_, err = apicall.Checked(c.API.SetVolumeLimitsWithResponse(ctx, v.VolumeID, nil, body))
-	return apicall.OlderServer(err)
+	return err
 }
 
 // reserveTime lets an import outlast a restart of the control plane: its stream can't be read again.
@@ -43,9 +43,6 @@ func (d quotaDisk) reserve(ctx context.Context, size uint64) error {
 	body := openapi.ReserveGrowthRequest{SizeBytes: int64(size)}
 	for begun := time.Now(); ; {
 		_, err := apicall.Checked(d.api.ReserveGrowthWithResponse(ctx, d.id, body))
-		if openapi.IsProblem(err, openapi.ProblemNotFound) { // a server before 0.10.0 has no quotas
-			return nil
-		}
 		if !gateway.IsUnreachable(err) || time.Since(begun) > reserveTime || wait.Sleep(ctx, time.Second) != nil {
 			return err
 		}

@@ -101,9 +101,6 @@ func storedVolumeOf(c *adoption.Catalog, v *adoption.Volume, asked bool) StoredV
 func knownVolumes(ctx context.Context, c *gateway.Cluster) (all openapi.VolumeList, err error) {
 	for params := (openapi.ListVolumesParams{Unlisted: new(true)}); ; {
 		page, err := apicall.Answer[openapi.VolumeList](c.API.ListVolumesWithResponse(ctx, &params))
-		if openapi.IsProblem(err, openapi.ProblemInvalidRequest) {
-			return all, errors.New("an API server older than 0.7.0 answers, which can't adopt volumes: upgrade all API servers")
-		}
 		if err != nil {
 			return all, err
 		}

@@ -131,7 +131,7 @@ func storeWithin(ctx context.Context, url string, v *openapi.Volume) (openapi.Vo
 func explainMove(v *openapi.Volume, err error) error {
 	switch {
 	case openapi.IsProblem(err, openapi.ProblemGatewaySilent):
-		return fault.WithHint(err, "repeat the command; if the volume's gateway is older than 0.4.0, upgrade and restart it")
+		return fault.WithHint(err, "repeat the command")
 	case openapi.IsProblem(err, openapi.ProblemConflict) && v.CloneCount > 0:
 		return fault.WithHint(err, "`graven volume show %s` lists the clones, and `graven volume flatten CLONE` makes each independent", v.Name)
 	case openapi.IsProblem(err, openapi.ProblemConflict) && v.ClonedFrom != nil:
@@ -139,7 +139,7 @@ func explainMove(v *openapi.Volume, err error) error {
 	case openapi.IsProblem(err, openapi.ProblemConflict):
 		return fault.WithHint(err, "`graven volume show %s` says where the volume is", v.Name)
 	}
-	return apicall.OlderServer(err)
+	return err
 }
 
 // volumeMove is a move that a client waits for.

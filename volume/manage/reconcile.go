@@ -71,7 +71,7 @@ func reconcile(ctx context.Context, c *gateway.Cluster, v *openapi.Volume) error
 			err = c.Use(ctx, v.VolumeID, gateway.Options{Mode: gateway.Command}, func(g *gateway.Gateway) error { return g.Close(context.WithoutCancel(ctx)) })
 		case moved != nil:
 			return fault.Mark(moved, move.ErrElsewhere)
-		case late: // its gateway is of an older release, or slow
+		case late: // its gateway is slow
 			return reconcileBesideGateway(ctx, c, v)
 		}
 		if err != nil && (late || !gateway.IsTakenOver(err)) {

@@ -11,7 +11,6 @@ import (
 
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/apicall"
-	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/internal/gateway"
 	"github.com/gravenio/graven/volume/internal/owner"
@@ -38,13 +37,8 @@ func (m *Manager) setLog(ctx context.Context, c *gateway.Cluster, v *openapi.Vol
 	}
 	o := &caller{Cluster: c, m: m, jobs: apiclient.NewJobs(c.API)}
 	job, err := o.jobs.Start(ctx, r, "")
-	isKind := func(f openapi.FieldProblem) bool { return strings.HasSuffix(f.Name, "kind") }
-	if p, ok := errors.AsType[*openapi.ProblemError](err); ok && slices.ContainsFunc(p.Problem.Fields, isKind) {
-		return fault.WithHint(errors.New("the API server is too old to change a volume's log"),
-			"upgrade all API servers and agents to 0.11.0 or later")
-	}
 	if err != nil {
-		return apicall.OlderServer(err)
+		return err
 	}
 	if err := o.follow(ctx, job); err != nil {
 		return err

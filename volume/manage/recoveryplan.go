@@ -19,8 +19,8 @@ import (
 )
 
 // PlanRecovery says what a restore of many volumes, new standbys, a promotion or a demotion would do with each volume,
-// and why. It changes nothing. The request and the plan are those of GET /v1/recovery-plan, but the method also works
-// with older API servers, and reads a target itself if [Options.Targets] has its file.
+// and why. It changes nothing. The request and the plan are those of GET /v1/recovery-plan, but the method reads a
+// target itself if [Options.Targets] has its file.
 func (m *Manager) PlanRecovery(ctx context.Context, r openapi.PlanRecoveryParams) (_ *openapi.RecoveryPlan, err error) {
 	defer classify(ctx, &err)
 	plan, err := planner.PlanFrom(ctx, apiSource{m}, &r, time.Now())

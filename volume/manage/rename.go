@@ -31,9 +31,6 @@ func (m *Manager) Rename(ctx context.Context, name, to string) (_ *RenameResult,
 	}
 	_, err = apicall.Checked(c.API.RenameVolumeWithResponse(ctx, v.VolumeID, nil,
 		openapi.RenameVolumeRequest{Name: to}))
-	if openapi.IsProblem(err, openapi.ProblemNotFound) {
-		return nil, apicall.OlderServer(err)
-	}
 	if err != nil {
 		return nil, apicall.NameHint(apicall.VolumeHint(err), to)
 	}

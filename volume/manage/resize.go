@@ -81,7 +81,7 @@ func (c *target) resize(ctx context.Context, to int64, reconnect bool) error {
 		_, err := apicall.Checked(c.API.ResizeVolumeWithResponse(ctx, c.volume.VolumeID, nil,
 			openapi.ResizeVolumeRequest{SizeBytes: to, Reconnect: reconnect}, apicall.AsStep))
 		if !openapi.IsProblem(err, openapi.ProblemNotServed) {
-			return c.explain(apicall.OlderServer(err), "")
+			return c.explain(err, "")
 		}
 		c.volume.State = openapi.VolumeIdle
 	}

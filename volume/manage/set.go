@@ -116,7 +116,7 @@ func setProtection(ctx context.Context, c *gateway.Cluster, v *openapi.Volume, r
 	p, err := apicall.Answer[openapi.Protection](c.API.SetProtectionWithResponse(ctx, v.VolumeID, nil,
 		r))
 	v.Protection = &p
-	return apicall.OlderServer(err)
+	return err
 }
 
 func changeGroups(ctx context.Context, c *gateway.Cluster, v *openapi.Volume, change *GroupsChange) (err error) {
@@ -136,9 +136,6 @@ func (change *GroupsChange) check(v *openapi.Volume) error {
 }
 
 func checkBlockSize(c *gateway.Cluster, v *openapi.Volume, to int32) error {
-	if v.BlockSizeBytes == 0 {
-		return fault.WithHint(errors.New("the API server is too old for --block-size"), "upgrade all API servers")
-	}
 	if v.BlockSizeBytes == to || isStored(v, openapi.DifferenceBlockSize, strconv.Itoa(int(to))) {
 		return nil
 	}
@@ -162,7 +159,7 @@ func setBlockSize(ctx context.Context, c *gateway.Cluster, v *openapi.Volume, to
 
 func setCopyPolicy(ctx context.Context, c *gateway.Cluster, v *openapi.Volume, r openapi.SetCopyPolicyRequest) error {
 	if _, err := apicall.Checked(c.API.SetCopyPolicyWithResponse(ctx, v.VolumeID, nil, r)); err != nil {
-		return apicall.OlderServer(err)
+		return err
 	}
 	noteCopyPolicy(c, v, r)
 	return nil
@@ -218,9 +215,7 @@ func setStore(ctx context.Context, c *gateway.Cluster, v *openapi.Volume, store 
 	if err != nil {
 		return err
 	}
-	if _, err := apicall.Checked(c.API.MoveVolumeStoreWithResponse(ctx, v.VolumeID, nil, moved)); openapi.IsProblem(err, openapi.ProblemNotFound) {
-		return fault.WithHint(err, "if the volume is still there, the API server is too old for this command: upgrade it")
-	} else if err != nil {
+	if _, err := apicall.Checked(c.API.MoveVolumeStoreWithResponse(ctx, v.VolumeID, nil, moved)); err != nil {
 		return apicall.VolumeHint(err)
 	}
 	if v.State == openapi.VolumeServed && gateway.RefuseDifferences(v, openapi.DifferenceStore) == nil {

@@ -3,9 +3,6 @@ package manage
 import (
 	"cmp"
 	"context"
-	"errors"
-	"net/http"
-	"slices"
 	"time"
 
 	"github.com/gravenio/graven/internal/apicall"
@@ -29,7 +26,7 @@ func (o *SetOptions) requests() (n int) {
 }
 
 // setAtOnce checks all changes, and makes them in one transaction. It returns those that are left: the store, which
-// only a client can check, and all changes if the server is too old.
+// only a client can check.
 func setAtOnce(ctx context.Context, c *gateway.Cluster, v *openapi.Volume, o SetOptions) (left SetOptions, err error) {
 	if o.BlockSize != 0 {
 		err = checkBlockSize(c, v, o.BlockSize)
@@ -52,9 +49,7 @@ func setAtOnce(ctx context.Context, c *gateway.Cluster, v *openapi.Volume, o Set
 			changed, err = patchVolume(ctx, c, v.VolumeID, now)
 		}
 	}
-	if isTooOldToPatch(err) && o.Update == nil {
-		return o, nil
-	} else if err != nil {
+	if err != nil {
 		return o, apicall.VolumeHint(err)
 	}
 
@@ -66,12 +61,6 @@ func setAtOnce(ctx context.Context, c *gateway.Cluster, v *openapi.Volume, o Set
 // mayPass reports whether another client, or an agent's repair, was in the way of a change.
 func mayPass(err error) bool {
 	return openapi.IsProblem(err, openapi.ProblemPreconditionFailed) || apicall.IsHeldByAgent(err)
-}
-
-func isTooOldToPatch(err error) bool {
-	p, ok := errors.AsType[*openapi.ProblemError](err)
-	isUnknown := func(f openapi.FieldProblem) bool { return f.Rule == "is not a known field" }
-	return ok && (p.Problem.Status == http.StatusMethodNotAllowed || slices.ContainsFunc(p.Problem.Fields, isUnknown))
 }
 
 func patchVolume(ctx context.Context, c *gateway.Cluster, id string, o SetOptions) (none openapi.Volume, _ error) {

@@ -10,16 +10,16 @@ import (
 	"github.com/gravenio/graven/openapi"
 )
 
-// resolve reads the options of Update, and moves the members that 0.11.0 knew into the fields of SetOptions. These
-// fields have their own checks, and their own routes for older servers. Any later member stays in Update, and goes
-// into the PATCH as it is, so a new option needs no line here.
+// resolve reads the options of Update, and moves the members for which SetOptions has fields into these fields, which
+// have their own checks. Any other member stays in Update, and goes into the PATCH as it is, so a new option needs no
+// line here.
 func (o SetOptions) resolve(present openapi.PlacementRules) (SetOptions, error) {
 	if o.Update != nil {
 		r, err := spec.Update(*o.Update, present)
 		if err != nil {
 			return o, fault.Invalidf("%s", err)
 		}
-		o.Update = o.takeReleased(r)
+		o.Update = o.takeFields(r)
 	}
 	if o.Log != (LogChange{}) && o != (SetOptions{Log: o.Log}) {
 		return o, fault.Invalidf("a volume's log can't change together with other settings: make two changes")
@@ -27,8 +27,8 @@ func (o SetOptions) resolve(present openapi.PlacementRules) (SetOptions, error) 
 	return o, nil
 }
 
-// takeReleased returns the members that it has left, or nil.
-func (o *SetOptions) takeReleased(r openapi.UpdateVolumeRequest) *openapi.UpdateVolumeRequest {
+// takeFields returns the members that it has left, or nil.
+func (o *SetOptions) takeFields(r openapi.UpdateVolumeRequest) *openapi.UpdateVolumeRequest {
 	take(&o.BlockSize, &r.BlockSizeBytes)
 	take(&o.Copies, &r.Copies)
 	take(&o.Locality, &r.Locality)

@@ -91,7 +91,7 @@ func (c *target) askForSnapshot(ctx context.Context, name string) (openapi.Snaps
 	key := uuid.NewString()
 	got, err := apicall.Answer[openapi.Snapshot](c.API.CreateSnapshotWithResponse(ctx, c.volume.VolumeID,
 		&openapi.CreateSnapshotParams{IdempotencyKey: &key}, openapi.CreateSnapshotRequest{Name: name}, apicall.AsStep))
-	return got, apicall.OlderServer(err)
+	return got, err
 }
 
 func snapshotOf(s volume.SnapshotInfo) openapi.Snapshot {
@@ -196,7 +196,7 @@ func (c *target) refresh(ctx context.Context) error {
 func (c *target) listSnapshots(ctx context.Context) ([]openapi.Snapshot, error) {
 	list, err := apicall.Answer[openapi.SnapshotList](c.API.ListSnapshotsWithResponse(ctx, c.volume.VolumeID))
 	if err != nil {
-		return nil, apicall.OlderServer(err)
+		return nil, err
 	}
 	return list.Items, nil
 }
@@ -225,7 +225,7 @@ func (c *target) explain(err error, name string) error {
 	case errors.Is(err, volume.ErrSnapshotExists), openapi.IsProblem(err, openapi.ProblemNameTaken):
 		return fault.WithHint(fault.Mark(fmt.Errorf("volume %s has a snapshot %s already", v, name), ErrExists), "choose another name, or delete the existing snapshot with `graven volume snapshot rm %s@%s`", v, name)
 	case openapi.IsProblem(err, openapi.ProblemGatewaySilent):
-		return fault.WithHint(err, "if its gateway, or the API server that the gateway uses, is older than 0.4.0, upgrade and restart it; if the gateway has crashed, repeat the command when its lease has expired")
+		return fault.WithHint(err, "if the gateway has crashed, repeat the command when its lease has expired")
 	case old && (openapi.IsProblem(err, openapi.ProblemConflict) || errors.Is(err, volume.ErrSnapshots)):
 		return fault.WithHint(err, "the volume has format 1: upgrade its gateway, and restart it")
 	case c.volume.SnapshotCount >= volume.MaxSnapshots && (openapi.IsProblem(err, openapi.ProblemConflict) || errors.Is(err, volume.ErrSnapshots)):

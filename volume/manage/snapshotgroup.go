@@ -148,8 +148,8 @@ func (c *groupMember) pause(ctx context.Context) error {
 		return nil
 	}
 	_, err := c.step(ctx, openapi.SnapshotTaskPause)
-	if openapi.IsProblem(err, openapi.ProblemInvalidRequest) || openapi.IsProblem(err, openapi.ProblemConflict) {
-		return fault.WithHint(err, "a group of snapshots needs release 0.9.0 on the API servers and the volumes' gateways; if they have it, repeat the command")
+	if openapi.IsProblem(err, openapi.ProblemConflict) {
+		return fault.WithHint(err, "repeat the command")
 	}
 	return err
 }

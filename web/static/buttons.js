@@ -2,7 +2,7 @@
 
 import { el } from "./dom.js";
 
-// mayCreate reports whether the caller of /v1/status may create volumes. Older servers name no caller.
+// mayCreate reports whether the caller of /v1/status may create volumes.
 /** @param {Caller} caller */
 export const mayCreate = (caller) => ["admin", "client"].some((role) => caller?.roles.includes(role));
 

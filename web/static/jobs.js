@@ -3,7 +3,7 @@
 import { button, mayChange } from "./buttons.js";
 import { el } from "./dom.js";
 import { ago, dim, link, number, own, size, tag } from "./format.js";
-import { get, hasEnded, orElse } from "./requests.js";
+import { get, hasEnded } from "./requests.js";
 import { section } from "./tables.js";
 
 const GLANCE = 8;
@@ -63,8 +63,7 @@ export const jobs = {
   },
 };
 
-// getJobs returns no jobs if an older server answers, as one may behind a load balancer.
-export const getJobs = (query) => get("v1/jobs", query).catch(orElse(404, { items: [] }));
+export const getJobs = (query) => get("v1/jobs", query);
 
 export const unfinishedJobs = (volume = "") => getJobs({ volume, unfinished: true, limit: GLANCE });
 

@@ -5,7 +5,7 @@ import { el } from "./dom.js";
 import { clock, inUnits, own } from "./format.js";
 import { guestCharts } from "./history.js";
 import { unfinishedJobs } from "./jobs.js";
-import { get, orElse } from "./requests.js";
+import { get } from "./requests.js";
 import { kinds } from "./rows.js";
 import { tiles } from "./status.js";
 import { heading, table } from "./tables.js";
@@ -54,12 +54,11 @@ function recent(entries) {
 export async function overview(_, status) {
   const [s, jobs, { points }, volumes, journal, sums] = await Promise.all([
     status, unfinishedJobs(), get("v1/history"),
-    get("v1/volumes", { sort: "iops", recent: true, limit: BUSIEST }).catch(orElse(400, null)), // before 0.10.0
-    get("v1/journal", { kind: NOTABLE, limit: EVENTS })
-      .catch((e) => orElse(400, null)(e) ?? get("v1/journal", { limit: EVENTS })), // an older server lacks some kinds
-    get("v1/space").catch(orElse(404, null)), // before 0.9.0
+    get("v1/volumes", { sort: "iops", recent: true, limit: BUSIEST }),
+    get("v1/journal", { kind: NOTABLE, limit: EVENTS }),
+    get("v1/space"),
   ]);
   return [tiles(s, jobs, sums), el("div", { id: "overview" },
     el("section", { class: "charts", "aria-label": "Last hour" }, ...guestCharts(points)),
-    el("div", { class: "side" }, volumes && busiest(volumes.items), recent(journal.items)))];
+    el("div", { class: "side" }, busiest(volumes.items), recent(journal.items)))];
 }

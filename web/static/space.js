@@ -6,7 +6,7 @@ import { compressed, count, dim, duration, link, own, size, tag } from "./format
 // thresholds returns where a meter changes its colour: where a disk is nearly full, and at the fill limit.
 /** @param {Partial<Space>} sums */
 export function thresholds(sums) {
-  const high = (sums.max_fill_percent ?? 90) / 100; // servers before 0.12.0 name neither
+  const high = (sums.max_fill_percent ?? 90) / 100;
   return { low: Math.min((sums.nearly_full_percent ?? 80) / 100, high), high, optimum: 0 };
 }
 

@@ -44,14 +44,11 @@ function incident(i, s, first, brief) {
   return item;
 }
 
-// A server of an older release, behind the same proxy, knows no causes.
-const alone = (a) => ({ severity: "warning", cause: a.detail, daemons: { names: [] }, volumes: { names: [] }, logs: { names: [] }, steps: [] });
-
 // state returns the first sentence. The overview adds what to do and the next incidents, and their own page has all.
 /** @param {Status} s @param {string} page */
 export function state(s, page) {
   const explained = { "": 1, incidents: Infinity }[page] ?? 0;
-  const all = s.summary ? s.incidents ?? [] : s.alarms.map(alone);
+  const all = s.incidents ?? [];
   const well = all.every((i) => i.severity === "info");
   const shown = all.slice(0, explained ? Math.max(explained, OVERVIEW_INCIDENTS) : Number(!well));
   const more = (s.incident_count ?? all.length) - shown.length;

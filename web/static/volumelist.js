@@ -4,7 +4,7 @@ import { newestBackup, protectionText } from "./backups.js";
 import { mayChange, mayCreate } from "./buttons.js";
 import { el } from "./dom.js";
 import { UNKNOWN, duration, limitsText, link, number, own, rate, size, tag } from "./format.js";
-import { get, orElse } from "./requests.js";
+import { get } from "./requests.js";
 import { trouble } from "./rows.js";
 import { selectAllBox, selectBox, selectionBar } from "./selection.js";
 import { PAGE, address, pageLinks, section, whyEmpty } from "./tables.js";
@@ -88,13 +88,10 @@ function head(at, title) {
     el("a", { href, id: `sort-${orders[title]}` }, title));
 }
 
-// load asks for the plain list if a server before 0.10.0 refuses the default order, as one may behind a load balancer.
 /** @param {Route} at @param {{ host?: string, has_backup?: boolean }} [only] */
-async function load(at, only) {
+function load(at, only) {
   const part = { search: at.query.get("search") ?? "", continue: at.query.get("from") ?? "", limit: PAGE };
-  const sorted = get("v1/volumes", { ...part, ...orderOf(at), ...only });
-  if (at.query.has("sort")) return sorted;
-  return await sorted.catch(orElse(400, null)) ?? (only ? null : get("v1/volumes", part));
+  return get("v1/volumes", { ...part, ...orderOf(at), ...only });
 }
 
 // volumeList returns the section of all volumes, of those on a host, or of those without a backup.
@@ -106,7 +103,6 @@ export async function volumeList(at, status, { on, withoutBackup, actions }) {
   const some = (on && { only: { host: on }, title: " served here", empty: ["No gateway runs on this host."] }) ||
     (withoutBackup && { only: { has_backup: false }, title: " without a backup", empty: ["Each volume has a backup."] });
   const [list, { caller }] = await Promise.all([load(at, some?.only), status]);
-  if (!list) return "";
   const selects = mayCreate(caller) && list.items.length > 0;
   const box = (v) => (mayChange(caller, v.log) ? selectBox(v) : "");
   const columns = { ...(selects && { Select: box }), ...volumeRows.columns };

@@ -17,7 +17,6 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/gravenio/graven/identity"
-	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/hosts/machine"
 	"github.com/gravenio/graven/internal/revocation"
 	"github.com/gravenio/graven/internal/wait"
@@ -63,7 +62,7 @@ type access struct {
 const TokensFile = machine.SettingsDir + "/" + identity.ClusterTokensName
 
 const (
-	// accessKey is outside keyPrefix, where a manager of 0.9.0 would take it for a record.
+	// accessKey is outside keyPrefix, which has only the hosts' records.
 	accessKey = "/graven-access"
 
 	revokedFile = machine.CAFile + revocation.Ending
@@ -81,7 +80,7 @@ const (
 // accessFiles has the files of a host's access; read-only.
 var accessFiles = []string{revokedFile, TokensFile, namesFile, secretsFile, heldFile}
 
-// The requests about access. A manager of 0.9.0 knows none of them.
+// The requests about access.
 const (
 	pathAccess       = "/v1/access"
 	pathConfirm      = pathAccess + "/confirm"
@@ -211,7 +210,7 @@ func (h *Host) followAccess(ctx context.Context, c *client, members []netip.Addr
 		request.Digest = own.digest()
 	}
 	theirs, err := callAny[*access](ctx, c, members, pathAccess, request)
-	if errors.Is(err, errOlderManager) || isRefusal(err) { // the next plan tells a refused host why
+	if isRefusal(err) { // the next plan tells a refused host why
 		return nil
 	}
 	if err != nil || theirs == nil {
@@ -233,22 +232,13 @@ func (s *service) exchangeAccess(ctx context.Context, etcd *registry, r accessRe
 	case err != nil:
 	case r.Own != nil:
 		all, err = etcd.updateAccess(ctx, func(all *records) (access, error) { return all.access.merge(*r.Own), nil })
-	case len(all.formerHosts(change{})) > 0: // a manager of 0.9.0 has removed them
+	case len(all.formerHosts(change{})) > 0: // stored records may lack their revocations
 		all, err = etcd.update(ctx, func(*records) (change, error) { return change{}, nil })
 	}
 	if err != nil || all.accessDigest == r.Digest {
 		return nil, err
 	}
 	return &all.access, nil
-}
-
-// askAccess is ask for a request that older managers don't know.
-func askAccess[T any](ctx context.Context, h *Host, path string, request any) (T, error) {
-	answer, err := ask[T](ctx, h, path, request)
-	if errors.Is(err, errOlderManager) {
-		err = fault.WithHint(err, "first upgrade the members; `graven cluster ls` shows their versions")
-	}
-	return answer, err
 }
 
 // changed is a member's answer to a change of the access.
@@ -263,7 +253,7 @@ func (h *Host) changeAccess(ctx context.Context, path string, request any) (adde
 	if err != nil {
 		return added, nil, err
 	}
-	answer, err := askAccess[changed](ctx, h, path, request)
+	answer, err := ask[changed](ctx, h, path, request)
 	if err != nil {
 		return added, nil, err
 	}

@@ -76,7 +76,7 @@ func TestRemovalRevokesAHost(t *testing.T) {
 	}
 }
 
-func TestHostThatAnOlderManagerHasRemovedIsRevoked(t *testing.T) {
+func TestRemovedHostInStoredRecordsIsRevoked(t *testing.T) {
 	h := newSite(t).cluster(2, Policy{})
 	h[1].PowerOff()
 	var one record
@@ -114,7 +114,7 @@ func TestManagerIsRefusedOnAnOpenConnection(t *testing.T) {
 		return err
 	}
 	await.NoError(t, func() error { return try(pathHello) })
-	if err := try("/v1/of-a-later-release"); !errors.Is(err, errOlderManager) {
+	if err := try("/v1/of-a-later-release"); !errors.Is(err, errUnknownRequest) {
 		t.Errorf("an unknown request: %v", err)
 	}
 	revokeAt := func(at, whom *testHost) {

@@ -3,13 +3,11 @@ package manager
 import (
 	"cmp"
 	"context"
-	"errors"
 	"net/netip"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/hosts/seats"
 )
 
@@ -121,12 +119,7 @@ func (h *Host) SetPolicy(ctx context.Context, p Policy) (Policy, error) {
 	if err := DefaultPolicy().with(p).Check(); err != nil {
 		return p, err
 	}
-	now, err := ask[Policy](ctx, h, pathPolicy, p)
-	if err == nil && p.NVMe != "" && now.NVMe != p.NVMe {
-		return now, fault.WithHint(errors.New("a member's manager is older than 0.12.0, and knows no --nvme"),
-			"upgrade all hosts, and repeat the command")
-	}
-	return now, err
+	return ask[Policy](ctx, h, pathPolicy, p)
 }
 
 func (s *service) setPolicy(ctx context.Context, etcd *registry, p Policy) (Policy, error) {

@@ -180,8 +180,5 @@ func (h *Host) checkWith(ctx context.Context, c *client, member netip.Addr, requ
 	if answer.Succession != nil {
 		return h.inherit(st, *answer.Succession)
 	}
-	if request.Pool.Daemon != "" {
-		return fault.WithHint(fmt.Errorf("the manager at %s can't admit a host with a pool", member), "first upgrade all hosts to 0.10.0")
-	}
 	return nil
 }

@@ -144,7 +144,7 @@ func (h *Host) learnFrom(ctx context.Context, k *Kit) error {
 		return err
 	}
 	known := access{Revoked: k.c.Access.Revoked, Secrets: k.removalsSince(restored.Secrets)}
-	if _, err := askAccess[*access](ctx, h, pathAccess, accessRequest{Own: &known}); err != nil {
+	if _, err := ask[*access](ctx, h, pathAccess, accessRequest{Own: &known}); err != nil {
 		return err
 	}
 	return h.onMember(ctx, func(ctx context.Context, etcd *registry) error {
@@ -212,7 +212,7 @@ func (h *Host) wantOwnRecord(st *state, file string) error {
 // cluster refuses a secret, handOut goes on with the others. It returns the first refusal that a repetition can
 // get past, and warns of the rest.
 func (h *Host) handOut(ctx context.Context, k *Kit, warn func(error)) (refused error) {
-	now, err := askAccess[access](ctx, h, pathAccess, accessRequest{})
+	now, err := ask[access](ctx, h, pathAccess, accessRequest{})
 	if err != nil {
 		return err
 	}

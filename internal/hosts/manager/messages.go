@@ -73,7 +73,7 @@ type joinRequest struct {
 type checked struct {
 	Members    []listening `json:"members"`
 	Closed     []uint16    `json:"closed"`
-	Succession *succession `json:"succession"` // nil from 0.9.0
+	Succession *succession `json:"succession"`
 }
 
 // listening has the ports of a host that a member reaches. A host that is down has none.

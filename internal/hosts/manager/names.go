@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/x509"
 	"encoding/json"
-	"errors"
 	"maps"
 	"net/netip"
 	"regexp"
@@ -129,15 +128,12 @@ func CleanCertificateNames(texts []string) ([]string, error) {
 // CertificateNames returns the further names and addresses in the certificates of API servers and proxies.
 func (h *Host) CertificateNames(ctx context.Context) ([]string, error) {
 	a, err := ask[access](ctx, h, pathAccess, accessRequest{})
-	if errors.Is(err, errOlderManager) {
-		return nil, nil
-	}
 	return a.Names.inUse(), err
 }
 
 // SetCertificateNames replaces these names.
 func (h *Host) SetCertificateNames(ctx context.Context, all []string) error {
-	_, err := askAccess[struct{}](ctx, h, pathNames, all)
+	_, err := ask[struct{}](ctx, h, pathNames, all)
 	return err
 }
 

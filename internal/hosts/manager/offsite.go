@@ -13,8 +13,7 @@ import (
 )
 
 const (
-	// backupTargetKey names the target that gets etcd's backups. It is no part of the policy, which a manager of
-	// 0.10.0 would rewrite without it.
+	// backupTargetKey names the target that gets etcd's backups.
 	backupTargetKey  = "/graven-cluster/backup-target"
 	pathBackupTarget = "/v1/backup-target"
 )
@@ -42,7 +41,7 @@ func (r *registry) backupTarget(ctx context.Context) (string, error) {
 
 // BackupTarget returns the target that gets etcd's backups, or "". Unless set is nil, it first changes the target.
 func (h *Host) BackupTarget(ctx context.Context, set *string) (string, error) {
-	return askAccess[string](ctx, h, pathBackupTarget, set)
+	return ask[string](ctx, h, pathBackupTarget, set)
 }
 
 func (*service) setBackupTarget(ctx context.Context, etcd *registry, set *string) (string, error) {

@@ -176,7 +176,7 @@ func TestHostsLearnOtherPortsOfEtcd(t *testing.T) {
 	must(t, err)
 	for _, one := range h {
 		if !strings.Contains(one.read(machine.ServerFile), machine.URLs([]netip.Addr{one.address}, usual.SpareEtcd())) || one.state().V != portsVersion {
-			t.Errorf("%s does not use the spare ports, or 0.9.0 would read its state", one.name)
+			t.Errorf("%s does not use the spare ports, or its state has the wrong format", one.name)
 		}
 	}
 }

@@ -16,8 +16,8 @@ func holderOf(c *x509.Certificate) revocation.Holder {
 	return revocation.ParseHolder(identity.HolderOf(c))
 }
 
-// revocations returns the entries that revoke all of a host's certificates. Those that 0.9.0 has issued
-// don't name the host's key, and their own keys are recorded nowhere, so they are revoked by name.
+// revocations returns the entries that revoke all of a host's certificates. Stored certificates may not name the host's
+// key, and their own keys are recorded nowhere, so they are revoked by name.
 func (r record) revocations() []revocation.Entry {
 	at := time.Now().Add(time.Second) // certificates have whole seconds
 	return []revocation.Entry{
@@ -89,7 +89,7 @@ func (h *Host) Revoke(ctx context.Context, r Revocation) (_ []revocation.Entry, 
 
 // Revoked returns all revocations.
 func (h *Host) Revoked(ctx context.Context) (revocation.List, error) {
-	a, err := askAccess[access](ctx, h, pathAccess, accessRequest{})
+	a, err := ask[access](ctx, h, pathAccess, accessRequest{})
 	return a.Revoked, err
 }
 

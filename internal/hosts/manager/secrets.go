@@ -115,7 +115,7 @@ type secretRequest struct {
 
 // Secrets returns the sorted names of the cluster's secrets of a kind.
 func (h *Host) Secrets(ctx context.Context, of SecretKind) ([]string, error) {
-	a, err := askAccess[access](ctx, h, pathAccess, accessRequest{})
+	a, err := ask[access](ctx, h, pathAccess, accessRequest{})
 	names := []string{}
 	for s, e := range a.Secrets {
 		if kind, name := s.split(); kind == of && e.SHA256 != "" {

@@ -56,7 +56,7 @@ const (
 // stateVersion is the format of the state file and of the records in etcd.
 const stateVersion = 1
 
-// portsVersion is the format of a state file with EtcdPort, which 0.9.0 would ignore.
+// portsVersion is the format of a state file with EtcdPort.
 const portsVersion = 2
 
 // state is the content of the state file.

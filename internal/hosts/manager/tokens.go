@@ -17,7 +17,7 @@ func (a access) tokens() []identity.Entry {
 
 // Tokens returns the tokens that all API servers accept.
 func (h *Host) Tokens(ctx context.Context) ([]identity.Entry, error) {
-	a, err := askAccess[access](ctx, h, pathAccess, accessRequest{})
+	a, err := ask[access](ctx, h, pathAccess, accessRequest{})
 	return a.tokens(), err
 }
 

@@ -69,7 +69,7 @@ func (h *Host) checkCaller(r *http.Request, p peer) error {
 	return refuse("run the command on another host", "%s is not a host of this cluster: %s", p.name, err)
 }
 
-var errOlderManager = errors.New("its release does not have this function")
+var errUnknownRequest = errors.New("its release does not have this function")
 
 // checking is a transport that checks the manager with each answer, because connections last.
 type checking struct {
@@ -84,7 +84,7 @@ func (c checking) RoundTrip(r *http.Request) (*http.Response, error) {
 		return nil, err
 	}
 	if err = c.host.checkRevoked(rsp.TLS.PeerCertificates[0]); err == nil && rsp.StatusCode == http.StatusNotFound {
-		err = errOlderManager
+		err = errUnknownRequest
 	}
 	if err != nil {
 		_, _ = io.CopyN(io.Discard, rsp.Body, 1<<10) // so that the connection can be used again

@@ -6,7 +6,7 @@ import (
 	"fmt"
 )
 
-// pathYield is for hosts. Managers older than 0.10.0 don't know it.
+// pathYield is for hosts.
 const pathYield = "/v1/yield"
 
 // YieldLead makes another member etcd's leader if the named host leads, so that the host can go

@@ -25,10 +25,8 @@ import (
 const (
 	// guards is the label of the guards, and the name of their budget.
 	guards = "graven-guard"
-	// guardTemplate describes the guards, and owns them: they go with the chart, also in a rollback to 0.11.0.
+	// guardTemplate describes the guards, and owns them: they go with the chart.
 	guardTemplate = "graven-node-guard"
-	// formerTemplate is that of 0.11.0, which a pod uses during such a rollback.
-	formerTemplate = "graven-guard"
 )
 
 // isCordoned also knows the taints with which the autoscalers begin to remove a node.
@@ -84,9 +82,6 @@ func (p *Pod) replaceGuard(ctx context.Context, isEnding bool) error {
 	}
 	m := from.Template.Metadata
 	m.Name, m.Owners = guardOf(node.Metadata.Name), from.Metadata.AsOwner("v1", "PodTemplate")
-	if from.Metadata.Name == formerTemplate { // the next pod creates a guard of its own
-		m.Owners = p.self.Metadata.AsOwner("v1", "Pod")
-	}
 	if p.isDrained = isCordoned(node) && p.legacy.Guarded == markOf(node, m.Owners); p.isDrained {
 		return nil
 	}
@@ -121,15 +116,11 @@ func (p *Pod) noteGuard(mark string) error {
 
 var errNoTemplate = errors.New("the chart has no PodTemplate " + guardTemplate)
 
-// template also expects a refusal, because each release's role names only its own template.
+// template also expects a refusal, because the chart's removal takes the role away.
 func (p *Pod) template(ctx context.Context) (*kube.PodTemplate, error) {
 	found, err := kube.Find[kube.PodTemplate](ctx, p.Kube, p.Kube.Own("v1", "podtemplates", guardTemplate))
 	if found != nil || (err != nil && !lacksRights(err)) {
 		return found, err
-	}
-	former, failure := kube.Find[kube.PodTemplate](ctx, p.Kube, p.Kube.Own("v1", "podtemplates", formerTemplate))
-	if former != nil || (failure != nil && !lacksRights(failure)) {
-		return former, failure
 	}
 	return nil, errors.Join(errNoTemplate, err)
 }

@@ -135,18 +135,6 @@ func TestOnlyAReturningHostJoinsWithData(t *testing.T) {
 	s.wantRound("a port is in use") // the token may be used
 }
 
-// A guard that outlasts its pod would stand beside that of the next pod, and the budget would allow all drains.
-func TestGuardGoesWithItsPodInARollback(t *testing.T) {
-	s := newScene(t)
-	s.k.Set("podtemplates/"+formerTemplate, "template: {spec: {containers: [{name: guard}]}}")
-	s.want(errors.Join(s.look(t.Context()), os.MkdirAll(s.Machine.(container).Path(machine.ManagerDir), 0o700)), "")
-	s.want(s.keepGuard(t.Context()), "")
-	got := fmt.Sprint(s.k.Field("pods/"+guardOf("n1"), "metadata", "ownerReferences"))
-	if !strings.Contains(got, "n1") {
-		t.Errorf("the guard has the owners %s", got)
-	}
-}
-
 func TestNewInstallationTakesNoCordonForADrain(t *testing.T) {
 	s := newScene(t)
 	s.want(os.MkdirAll(s.Machine.(container).Path(machine.ManagerDir), 0o700), "")

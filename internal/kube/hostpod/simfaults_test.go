@@ -138,8 +138,7 @@ func (w *world) trouble(within time.Duration) time.Time {
 func (w *world) upgrade() {
 	if w.image[0] != 'm' {
 		w.image = w.newName("image")
-		w.hasFormerChart = w.random.IntN(4) == 0
-		w.say("an upgrade; a rollback: %t", w.hasFormerChart)
+		w.say("an upgrade")
 	}
 }
 

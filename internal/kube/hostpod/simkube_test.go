@@ -60,8 +60,6 @@ type simKube struct {
 	data        map[string]kube.Fields // of Secrets and ConfigMaps
 	image       string
 	isInstalled bool
-	// hasFormerChart says that the role and the template are those of 0.11.0, as during a rollback.
-	hasFormerChart bool
 }
 
 func (k *simKube) node(name string) *simNode {
@@ -172,9 +170,6 @@ func (w *world) serveKube(r *http.Request) (status int, answer any) {
 		})
 		return http.StatusOK, set
 	case "podtemplates":
-		if (name == formerTemplate) != w.hasFormerChart {
-			return http.StatusForbidden, nil
-		}
 		const template = `{"template": {"metadata": {"labels": {"app": "graven-guard"}}, "spec": {"containers": [{}]}}}`
 		return http.StatusOK, json.RawMessage(template)
 	case "serviceaccounts":

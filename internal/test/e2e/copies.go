@@ -43,15 +43,12 @@ type CopiesSite struct{ *VolumeSite }
 // NewCopiesSite starts agents, of which so many have a disk for copies, and a volume on them. A copy is replaced when it has been away for some seconds.
 func NewCopiesSite(t *testing.T, lease time.Duration, agents, disks int, create ...string) *CopiesSite {
 	t.Helper()
-	return NewCopiesSiteServedBy(t, "graven", lease, agents, disks, create...)
-}
-
-// NewCopiesSiteServedBy is NewCopiesSite with a gateway of another program.
-func NewCopiesSiteServedBy(t *testing.T, program string, lease time.Duration, agents, disks int, create ...string) *CopiesSite {
-	t.Helper()
 	seed := testseed.New(t)
 	s := NewSite(t, lease, 0)
-	h := &CopiesSite{&VolumeSite{Site: s, Program: program, Random: rand.New(rand.NewPCG(seed, 0)), Sockets: t.TempDir(), Flags: []string{"--log-level", "info"}}}
+	h := &CopiesSite{&VolumeSite{
+		Site: s, Program: "graven", Random: rand.New(rand.NewPCG(seed, 0)), Sockets: t.TempDir(),
+		Flags: []string{"--log-level", "info"},
+	}}
 	for i := range agents {
 		h.StartAgent(i < disks)
 	}

@@ -6,29 +6,12 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/gravenio/graven/internal/release"
 	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/internal/test/fleet"
 )
-
-// RefusesKey starts a server again as an older program, and waits until that refuses a key of etcd.
-func (s *Site) RefusesKey(srv *fleet.Server, program, key string) {
-	s.T.Helper()
-	refusal := key + " has schema version 2"
-	said := func() int {
-		text, err := os.ReadFile(srv.Log())
-		s.OK(err)
-		return strings.Count(string(text), refusal)
-	}
-	s.OK(srv.Stop())
-	before := said()
-	srv.Use(program)
-	s.OK(srv.Start())
-	s.Until("the older server refuses the records", func() bool { return said() > before })
-}
 
 // Serves starts a server again as a program, and waits until it is ready.
 func (s *Site) Serves(srv *fleet.Server, program string) {
@@ -41,11 +24,6 @@ func (s *Site) Serves(srv *fleet.Server, program string) {
 
 // Releases with a certain lack. internal/release has their commits, and knows the last release.
 const (
-	BeforeStages = "0.9.0" // the last one without volumes of format 3
-	BeforeJobs   = "0.8.0" // the last one without jobs, flatten, publications, three copies, parts and thin pools
-	BeforeGuard  = "0.6.0" // the last one whose servers can't read a cluster's record that stops older ones
-	BeforeShort  = "0.4.0" // the last one without short checkpoints
-	BeforeClones = "0.3.0" // the last one without clones, store disks and lists of hosts
 	FirstVolumes = "0.2.0" // the last one that makes volumes of format version 1
 
 	FirstEncryption = "0.10.0" // the last one whose flatten keeps plain blocks

@@ -104,7 +104,7 @@ func (f *Fleet) AddServer(flags ...string) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	p.env = []string{"GRAVEN_ETCD_INSECURE=true"} // earlier releases would refuse the flag
+	p.env = []string{"GRAVEN_ETCD_INSECURE=true"} // the predecessor would refuse the flag
 	s := &Server{Process: p, URL: "http://" + listen}
 	f.mu.Lock()
 	defer f.mu.Unlock()

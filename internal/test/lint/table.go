@@ -41,6 +41,7 @@ func Table() []Package {
 		}, Tests: []string{"cmd/graven/internal/authcmd"}},
 		// The commands that run as services: `server`, `agent`, `dev` and `csi`.
 		{Path: "cmd/graven/internal/servicecmd", Imports: []string{
+			"internal/release",
 			"internal/files/smallfile",
 			"agent", "apiclient", "cmd/graven/internal/attach", "cmd/graven/internal/authcmd", "cmd/graven/internal/ui",
 			"csi", "identity", "internal/fault", "internal/hosts/systemctl", "internal/kube", "internal/kube/shares",
@@ -200,6 +201,7 @@ func Table() []Package {
 		}},
 		// What `graven bench` measures.
 		{Path: "cmd/graven/internal/bench", Imports: []string{
+			"internal/release",
 			"internal/network/localuser",
 			"internal/subprocess", "openapi", "pmemlog", "pmemlog/format", "replog", "server", "store",
 			"volume/objects",
@@ -462,6 +464,7 @@ func Table() []Package {
 		}},
 		// The HTTP API, as the contract describes it, and the causes of alarms.
 		{Path: "server", Imports: []string{
+			"internal/release",
 			"internal/network/localuser",
 			"identity", "internal/apicall", "internal/fault", "internal/files/textfile", "internal/hostreport",
 			"internal/labels", "internal/network/httplog", "internal/network/transfer", "internal/notify",
@@ -475,6 +478,7 @@ func Table() []Package {
 		}, Tests: []string{"grant"}},
 		// The control state in etcd, and the comparisons that guard each change.
 		{Path: "store", Imports: []string{
+			"internal/release",
 			"internal/volumes/successor",
 			"internal/volumes/schedule", "store/internal/protection",
 			"grant", "identity", "internal/hostreport", "internal/labels", "internal/published/roster",
@@ -514,7 +518,6 @@ func Table() []Package {
 		}},
 		// Knows the daemons' store disks, and the copies of volumes on them.
 		{Path: "store/internal/copies", Imports: []string{
-			"internal/release",
 			"grant", "identity", "internal/revocation", "internal/volumes/headroom", "internal/volumes/partid",
 			"store/internal/balance", "store/internal/etcd", "store/internal/records", "store/internal/redundancy",
 			"store/internal/refuse", "store/internal/rollback", "store/internal/scatter", "store/internal/schema",

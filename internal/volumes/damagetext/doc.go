@@ -3,7 +3,7 @@
 //
 // # What it promises
 //
-// It reads what the gateways of all releases report.
+// It reads the texts in all stored reports.
 //
 // # What it assumes
 //
@@ -15,5 +15,5 @@
 //
 // # On the wire
 //
-// Each text is the member damage of a report. Older servers refuse members that they don't know.
+// Each text is the member damage of a report. Release 0.12.0 writes and parses the same texts.
 package damagetext

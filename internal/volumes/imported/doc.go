@@ -22,6 +22,6 @@
 //	c0        imported from a checked export
 //	e0 to e3  the mark of an unfinished import; see [Kind]
 //
-// The mark is a snapshot because that is in the log before the import's first write, and stays with the volume's data when etcd is restored, or an
-// older release opens the volume.
+// The mark is a snapshot because that is in the log before the import's first write, and stays with the volume's data
+// when etcd is restored.
 package imported

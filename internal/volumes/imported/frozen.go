@@ -1,7 +1,7 @@
 package imported
 
-// A snapshot's ID says whether the guest was frozen. So that fact is wherever the snapshot goes, also through older
-// releases. These are the values of the byte with the UUID's version; no random UUID has them.
+// A snapshot's ID says whether the guest was frozen. So that fact is wherever the snapshot goes. These are the values
+// of the byte with the UUID's version; no random UUID has them.
 const (
 	frozen     = 0x91
 	frozenCopy = version<<4 | 1

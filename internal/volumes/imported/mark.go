@@ -79,5 +79,5 @@ func unfinished(mark Snapshot, older []Snapshot) *Unfinished {
 }
 
 // CleanupKind is what an agent names among its kinds of jobs if it frees the data of an upload whose
-// owner has stopped. Agents before 0.10.0 would wait for the upload's body.
+// owner has stopped.
 const CleanupKind = "import_cleanup"

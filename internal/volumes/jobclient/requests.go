@@ -2,7 +2,6 @@ package jobclient
 
 import (
 	"context"
-	"errors"
 	"os"
 	"strings"
 
@@ -35,9 +34,6 @@ func StoreURL(text string) (string, error) {
 func Unfinished(ctx context.Context, api *openapi.ClientWithResponses, volume string) ([]openapi.Job, error) {
 	params := &openapi.ListJobsParams{Volume: volume, Unfinished: true}
 	list, err := apicall.Answer[openapi.JobList](api.ListJobsWithResponse(ctx, params))
-	if openapi.IsProblem(err, openapi.ProblemNotFound) || errors.Is(err, apiclient.ErrNoJobs) {
-		return nil, nil
-	}
 	return list.Items, err
 }
 

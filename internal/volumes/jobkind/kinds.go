@@ -6,7 +6,7 @@ import (
 )
 
 // Undo is what an owner names among its kinds of jobs if it undoes a cancelled job that another owner has begun.
-// Owners before 0.12.0 would continue that job.
+// Any other owner would continue that job.
 const Undo = "undo"
 
 // Kind has the rules for the jobs of a kind. Its lists are separated by spaces.

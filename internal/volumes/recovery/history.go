@@ -340,7 +340,7 @@ func (s *series) isBesidePrimary(i int, discarded []bool) bool {
 	if before.Final {
 		return v.Protection.Followed != "" && s.isAfterPromotion(i, before.TakenAt)
 	}
-	if before.Identity == "" { // an older agent has made the list, which lacks what was followed
+	if before.Identity == "" { // the list lacks what was followed
 		return v.Protection.Followed == ""
 	}
 

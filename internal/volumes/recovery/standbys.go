@@ -14,7 +14,7 @@ import (
 // A promotion by force can't read the target. Its points are the standbys' imported snapshots, and each standby has
 // recorded the members of the backup that it has followed last.
 
-// primaryOf returns what the standby has recorded of its newest snapshot, or nil. An older agent records nothing, and
+// primaryOf returns what the standby has recorded of its newest snapshot, or nil. A stored record may have nothing, and
 // a restored etcd has the record of an earlier snapshot.
 func (s *series) primaryOf() *openapi.FollowedPrimary {
 	primary := s.volume.Protection.Primary

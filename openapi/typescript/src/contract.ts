@@ -2821,7 +2821,7 @@ export interface components {
             proof: string;
             /**
              * @description Authenticates the revision of the last change of any published volume's clients, which is in its last 16 digits. A daemon
-             *     stores a higher one at once. Servers before 0.12.0 refuse it.
+             *     stores a higher one at once.
              */
             roster_proof?: string;
         };
@@ -2841,7 +2841,7 @@ export interface components {
             proof: string;
             /**
              * @description Authenticates the revision of the last change of any published volume's clients, which is in its last 16 digits. A daemon
-             *     stores a higher one at once. Servers before 0.12.0 refuse it.
+             *     stores a higher one at once.
              */
             roster_proof?: string;
         };
@@ -4704,7 +4704,7 @@ export interface components {
             /**
              * Format: int32
              * @description How many copies count in the weakest part of the volume and its origins: they are complete, available, in different failure domains,
-             *     and on daemons with the volume's labels. Absent for other stores, for a volume that was never opened, and from servers before 0.10.0.
+             *     and on daemons with the volume's labels. Absent for other stores, and for a volume that was never opened.
              */
             independent_copies?: number;
             /**
@@ -5541,7 +5541,7 @@ export interface components {
         Compression: {
             /** @description The gateway compresses cold data. */
             enabled?: boolean;
-            /** @description Some data is compressed, or was found not to compress. Programs before 0.12.0 can't open the volume. */
+            /** @description Some data is compressed, or was found not to compress. */
             examined?: boolean;
             /**
              * Format: int64
@@ -5573,7 +5573,7 @@ export interface components {
         ReportedCompression: {
             /** @description The gateway compresses cold data. */
             enabled?: boolean;
-            /** @description Some data is compressed, or was found not to compress. Programs before 0.12.0 can't open the volume. */
+            /** @description Some data is compressed, or was found not to compress. */
             examined?: boolean;
             /**
              * Format: int64
@@ -5789,9 +5789,9 @@ export interface components {
              * @description How much more `stored_bytes` would be without compression.
              */
             saved_bytes?: number;
-            /** @description The fill above which a disk is nearly full. Servers before 0.12.0 leave it out. */
+            /** @description The fill above which a disk is nearly full. */
             nearly_full_percent?: number;
-            /** @description The fill at which rebuilds, moves and jobs stop writing to a disk. Servers before 0.12.0 leave it out. */
+            /** @description The fill at which rebuilds, moves and jobs stop writing to a disk. */
             max_fill_percent?: number;
             host_loss: components["schemas"]["HostLoss"];
             rebuild: components["schemas"]["Backlog"];
@@ -5828,7 +5828,7 @@ export interface components {
         };
         /**
          * Format: int32
-         * @description Graven's agents, gateways and commands send 3. The server refuses those that are older than 0.12.0, which send less (400).
+         * @description Graven's agents, gateways and commands send 3. A Go client that sends less counts as one from before 0.12.0, and is refused (400). To list a host, it may leave the level out.
          */
         ClientLevel: number;
         /**
@@ -6328,7 +6328,7 @@ export interface components {
         };
         /**
          * @description The requests of guests, as gateways count them. Discards and zeroes count as writes without bytes. A volume
-         *     has its newest rates. Absent without requests, and for gateways before 0.10.0.
+         *     has its newest rates. Absent without requests.
          */
         GuestRates: {
             /** Format: double */
@@ -6793,7 +6793,7 @@ export interface components {
             together?: string;
             /**
              * @description The groups of clients for which `together` was set. Two volumes with the same `together` are in one group if
-             *     they have the same owner, or a party in common. Absent without `together`, and from servers before 0.12.0.
+             *     they have the same owner, or a party in common. Absent without `together`.
              */
             parties?: string[];
             /** Format: date-time */
@@ -7324,7 +7324,7 @@ export interface components {
                 /** Format: int64 */
                 free: number;
             };
-            /** @description Absent if etcd runs inside the server, as in `graven dev`. This and the next two fields are absent from servers before 0.9.0. */
+            /** @description Absent if etcd runs inside the server, as in `graven dev`. */
             etcd?: {
                 members: {
                     name: string;

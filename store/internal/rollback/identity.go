@@ -93,7 +93,8 @@ func (s *Detector) LoadCluster(
 		var e etcd.Entry
 		rec, e, id.EtcdID, err = readOrMake(ctx, s, schema.KeyCluster, func() schema.ClusterRecord {
 			return schema.ClusterRecord{
-				Header: schema.Header{V: schema.ClusterVersion}, ClusterID: uuid.NewString(), CreatedAt: time.Now().UTC(),
+				Header: schema.Header{V: schema.ClusterVersion}, ClusterID: uuid.NewString(),
+				CreatedAt: time.Now().UTC(),
 			}
 		}, schema.Decode[schema.ClusterRecord])
 		id.Mod = e.ModRevision

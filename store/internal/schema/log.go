@@ -229,7 +229,7 @@ type WriterRecord struct {
 	Header
 	Writer
 	TTLSeconds int64 `json:"ttl_seconds"`
-	// KeepsClones says that the writer deletes no snapshot for which a clone waits. Only the predecessor reads it.
+	// KeepsClones says that the writer deletes no snapshot for which a clone waits. Only 0.12.0 reads it.
 	KeepsClones bool `json:"keeps_clones,omitempty"`
 }
 

@@ -77,7 +77,7 @@ func (d Disks) survey(ctx context.Context, text string, set *openapi.CopySet) *V
 		}
 		if _, err := all.list(ctx, client, text+"/"); err != nil {
 			failed = fmt.Errorf("its copy on %s can't be read: %w", at.DaemonID, err)
-		} else if about, err := client.Description(ctx); err == nil { // an agent of an older release has none
+		} else if about, err := client.Description(ctx); err == nil { // a copy may have none
 			all.of(id).describe([]byte(about.Text), about.At)
 		}
 	}

@@ -37,7 +37,7 @@ func (b *Backup) Public() openapi.Backup {
 }
 
 // Listed returns backups, which are sorted by their series, with all that a restore of many volumes must know. A job's
-// result has less, because etcd stores it, and older servers must accept it.
+// result has less, because etcd stores it.
 func Listed(backups []*Backup) []openapi.Backup {
 	all := make([]openapi.Backup, len(backups))
 	var described []*openapi.Backup // the newest of each writer of the series

@@ -54,7 +54,6 @@ type Claim struct {
 // claim asks for a job. It returns nil if there is none.
 func claim(ctx context.Context, api *openapi.ClientWithResponses, r *openapi.ClaimJobRequest) (*Claim, error) {
 	ctx = apiclient.WithTimeout(apiclient.Repeatable(ctx), time.Duration(r.WaitSeconds)*time.Second+answerTime)
-	ctx = apiclient.Optional(ctx, "host", "pid", "targets", "busy_targets", "target_errors")
 	got, err := apicall.Answer[openapi.JobClaim](api.ClaimJobWithResponse(ctx, *r))
 	if err != nil {
 		return nil, fmt.Errorf("claim a job: %w", err)

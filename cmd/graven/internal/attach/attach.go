@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
-	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/hosts/systemctl"
 	"github.com/gravenio/graven/internal/socket"
@@ -123,9 +122,6 @@ func (t *Attachment) attach(ctx context.Context) (kernel.Record, error) {
 
 // noteMisfit says if the disk has something that was made for another block size.
 func (t *Attachment) noteMisfit(r kernel.Record) {
-	if gateway, err := socket.ReadRecord(r.Socket); err == nil && gateway.BlockSize == 0 {
-		ui.Note(t.notes, "The disk has blocks of %d bytes, whatever the volume's setting: its gateway, or an API server, is older than 0.7.0.", apicall.FormerBlockSize)
-	}
 	if what, needs := r.Misfit(); what != "" {
 		ui.Note(t.notes, "The disk has %s that Linux can't use with this block size. Detach it, and run `graven volume set %s --block-size %d`.", what, t.name, needs)
 	}

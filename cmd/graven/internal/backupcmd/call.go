@@ -122,7 +122,7 @@ func announced(ctx context.Context, a *ui.App) (map[string][]string, error) {
 	for _, t := range list.Items {
 		agents[t.Name] = t.Daemons
 	}
-	return agents, apicall.OlderServer(err)
+	return agents, err
 }
 
 // job runs a job, and returns its backups. With --no-wait, it prints the job instead.

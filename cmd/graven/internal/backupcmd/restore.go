@@ -14,7 +14,6 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/volumes/jobclient"
@@ -255,13 +254,8 @@ func (c *call) restoreMany(ctx context.Context, f *restoreFlags, choice schedule
 	return r.run(ctx)
 }
 
-// withOptional suits a server of 0.10.0, which lets a volume inherit nothing, and has no default policy.
-func withOptional(ctx context.Context) context.Context {
-	return apiclient.Optional(ctx, "without", "default_policy")
-}
-
 func (c *call) restoreVolume(ctx context.Context, r openapi.JobRequest) error {
-	done, err := c.result(withOptional(ctx), r)
+	done, err := c.result(ctx, r)
 	switch {
 	case openapi.IsProblem(err, openapi.ProblemNameTaken):
 		return fault.WithHint(err, "volume %s exists: choose another name, or replace its disk with --in-place; "+

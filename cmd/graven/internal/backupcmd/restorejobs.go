@@ -280,7 +280,7 @@ func (r *restoreOfMany) startRestore(ctx context.Context, it *item) error {
 		request.Without = append(slices.Clone(request.Without), "together")
 	}
 	request.Target, request.Volume, request.Backup = r.target, it.Volume, it.Backup.Series+"@"+it.Backup.BackupID
-	job, err := r.start(withOptional(ctx), request)
+	job, err := r.start(ctx, request)
 	if p, ok := errors.AsType[*openapi.ProblemError](err); ok && p.Problem.Type == openapi.ProblemJobConflict {
 		other, _ := apiclient.NewJobs(r.api).Get(ctx, p.Problem.JobID) // or else the conflict is the error
 		if other != nil && doesTheSame(other, &request) {

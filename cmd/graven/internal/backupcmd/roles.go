@@ -93,7 +93,7 @@ func (c *call) changeRoles(cmd *cobra.Command, r *openapi.JobRequest, f *planFla
 			want.Target = c.target
 		}
 
-		// The job of named volumes plans for itself, but an older agent would not ask before a step back.
+		// The job of named volumes plans for itself, but can't ask the user before a step back.
 		asksPlan := f.dryRun || want.Apart || want.MaxStepBackSeconds > 0 || len(want.Except) > 0
 		if choice != "" || asksPlan || r.Force {
 			return c.changePlanned(cmd.Context(), *r, want, f.dryRun, role)
@@ -303,7 +303,7 @@ func (c *call) changeRole(ctx context.Context, r openapi.JobRequest, names []str
 			return nil, err
 		}
 	}
-	made, err := c.job(apiclient.Optional(ctx, "max_step_back_seconds", "of_cluster"), r)
+	made, err := c.job(apiclient.Optional(ctx, "of_cluster"), r)
 	if openapi.IsProblem(err, openapi.ProblemLogInUse) {
 		err = fault.WithHint(err, "if the gateway is a service, `systemctl stop graven-volume@%s` stops it", names[0])
 	}

@@ -51,8 +51,6 @@ func pluginState(s *openapi.Status, err error) (state int, text string) {
 		text += fmt.Sprintf(" (and %d more)", s.IncidentCount-1)
 	}
 	switch {
-	case s.Summary == "":
-		return pluginUnknown, "the API server is too old to report incidents: upgrade it"
 	case has(openapi.SeverityCritical) || serves(s) != nil:
 		return pluginCritical, text
 	case has(openapi.SeverityWarning):

@@ -35,7 +35,6 @@ func TestCheckIsAPlugin(t *testing.T) {
 		{with(openapi.SeverityInfo), nil, 0, "GRAVEN OK - a/b c | incidents=1 "},
 		{with(openapi.SeverityWarning), nil, 1, "GRAVEN WARNING - a/b c | "},
 		{with(openapi.SeverityCritical, openapi.SeverityWarning), nil, 2, "GRAVEN CRITICAL - a/b c (and 1 more) | "},
-		{openapi.Status{Ready: true}, nil, 3, "GRAVEN UNKNOWN - the API server is too old"},
 		{openapi.Status{}, errors.New("no token"), 3, "GRAVEN UNKNOWN - no token\n"},
 	} {
 		var out bytes.Buffer

@@ -10,7 +10,6 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
-	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 )
@@ -54,9 +53,6 @@ be rebuilt or balanced.`,
 
 func fetchDiskUsage(ctx context.Context, api *openapi.ClientWithResponses) (*diskUsage, error) {
 	space, err := apicall.Answer[openapi.Space](api.GetSpaceWithResponse(ctx))
-	if openapi.IsProblem(err, openapi.ProblemNotFound) {
-		return nil, fault.WithHint(err, "upgrade the API servers to 0.9.0 or later, or use `graven daemon ls`")
-	}
 	if err != nil {
 		return nil, err
 	}

@@ -82,7 +82,7 @@ func Maintain(ctx context.Context, a *ui.App, api *openapi.ClientWithResponses, 
 	if d == 0 {
 		rsp, err := apicall.Checked(ops.EndMaintenanceWithResponse(ctx, daemonID))
 		if err != nil {
-			return nil, withUpgradeHint(err)
+			return nil, err
 		}
 		return rsp.Body, nil
 	}
@@ -92,15 +92,7 @@ func Maintain(ctx context.Context, a *ui.App, api *openapi.ClientWithResponses, 
 	}
 	rsp, err := apicall.Checked(ops.BeginMaintenanceWithResponse(ctx, daemonID, openapi.MaintenanceRequest{Seconds: int64(d / time.Second)}))
 	if err != nil {
-		return nil, withUpgradeHint(err)
+		return nil, err
 	}
 	return rsp.Body, leaving.await(ctx, a)
-}
-
-// withUpgradeHint explains the answer of a server that does not know maintenance.
-func withUpgradeHint(err error) error {
-	if openapi.IsProblem(err, openapi.ProblemNotFound) {
-		return fault.WithHint(err, "if `graven daemon ls` lists the daemon, upgrade all API servers to 0.10.0 or later")
-	}
-	return err
 }

@@ -90,8 +90,7 @@ func serves(s *openapi.Status) error {
 	return nil
 }
 
-// StatusRows shows a status. With each, it also lists all alarms. A server of an older release
-// reports no causes, so its alarms are always listed.
+// StatusRows shows a status. With each, it also lists all alarms.
 func StatusRows(t *ui.Table, s *openapi.Status, now time.Time, each bool) {
 	incidentRows(t, s, now)
 	ready := "ready"
@@ -128,7 +127,7 @@ func StatusRows(t *ui.Table, s *openapi.Status, now time.Time, each bool) {
 	switch {
 	case len(s.Alarms) == 0:
 		t.Row("alarms", "none")
-	case !each && s.Summary != "":
+	case !each:
 		t.Row("alarms", fmt.Sprintf("%d; `graven status --alarms` lists them", s.AlarmCount))
 	default:
 		for _, al := range s.Alarms {

@@ -332,7 +332,7 @@ func (f *limitFlags) named() bool {
 
 // apply changes the limits that the command line sets.
 func (f *limitFlags) apply(l openapi.OperatorLimits) openapi.OperatorLimits {
-	l.MaxImbalancePercent, l.MaxFillPercent = 0, 0 // the server keeps them, and an older server would refuse them
+	l.MaxImbalancePercent, l.MaxFillPercent = 0, 0 // the server keeps them
 	for flag, set := range f.setters(&l) {
 		if f.set.Changed(flag) {
 			set()

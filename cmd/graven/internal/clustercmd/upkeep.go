@@ -25,7 +25,7 @@ func upkeepRows(t *ui.Table, s *openapi.Status) {
 		}
 		t.Row("in maintenance", ui.Printable(name)+", until "+t.Stamp(d.Until))
 	}
-	if s.Etcd == nil { // all runs in one process, or the server is older
+	if s.Etcd == nil { // all runs in one process
 		return
 	}
 	t.Row("etcd", ui.Printable(etcdText(s.Etcd)))

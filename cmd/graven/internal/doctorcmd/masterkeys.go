@@ -17,7 +17,7 @@ import (
 	"github.com/gravenio/graven/openapi"
 )
 
-// masterKeys checks that an API server can use the keys that volumes need. An older server has none.
+// masterKeys checks that an API server can use the keys that volumes need.
 func (d *doctor) masterKeys(ctx context.Context, url string, api *openapi.ClientWithResponses) {
 	list, _ := apicall.Answer[openapi.MasterKeyList](api.ListMasterKeysWithResponse(ctx))
 	for _, k := range list.Items {

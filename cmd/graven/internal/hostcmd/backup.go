@@ -27,7 +27,7 @@ that sign grants, but no data of volumes.`,
 			if err != nil {
 				return err
 			}
-			if target, _ := h.BackupTarget(cmd.Context(), nil); target != "" { // an older manager has none
+			if target, _ := h.BackupTarget(cmd.Context(), nil); target != "" { // the backup is saved anyway
 				if err := h.CopyBackup(cmd.Context(), b, target); err != nil {
 					err = fmt.Errorf("%s is saved, but target %s has not got it: %w", b.File, target, err)
 					return fault.DefaultHint(err, "make the target available, and repeat the command")

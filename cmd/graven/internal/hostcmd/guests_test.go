@@ -31,14 +31,14 @@ func TestGuestsAreKnownWhateverTheHostIsCalled(t *testing.T) {
 	}
 	for want, volumes := range map[bool]map[string]openapi.Volume{
 		true: {
-			"its gateway":               served("vm-h1", "h2"),
-			"root's gateway":            served("root@h1", "other"),
-			"opened by an older server": served("", "H1.example.org"),
-			"a user's certificate":      served("alice", "renamed"),
-			"a migration's target":      {Hosts: []openapi.VolumeHost{{Host: "h2"}, {Host: "today"}}},
-			"its idle NVMe disk":        mapped("standby"),
-			"its client":                published("other", &openapi.ClientConnection{Address: "127.0.0.1"}),
-			"from its second address":   published("vm-h1", &openapi.ClientConnection{Address: "127.0.1.1"}),
+			"its gateway":             served("vm-h1", "h2"),
+			"root's gateway":          served("root@h1", "other"),
+			"with a stored record":    served("", "H1.example.org"),
+			"a user's certificate":    served("alice", "renamed"),
+			"a migration's target":    {Hosts: []openapi.VolumeHost{{Host: "h2"}, {Host: "today"}}},
+			"its idle NVMe disk":      mapped("standby"),
+			"its client":              published("other", &openapi.ClientConnection{Address: "127.0.0.1"}),
+			"from its second address": published("vm-h1", &openapi.ClientConnection{Address: "127.0.1.1"}),
 		},
 		false: {
 			"idle":                      {Hosts: []openapi.VolumeHost{{Host: "h1"}}},

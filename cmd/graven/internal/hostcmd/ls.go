@@ -137,7 +137,7 @@ follow within seconds.`,
 		if cmd.Flags().Changed("backup-target") {
 			set = new(limits.UnlessNone(*target))
 		}
-		if *target, err = h.BackupTarget(cmd.Context(), set); err != nil && set != nil { // an older manager has none
+		if *target, err = h.BackupTarget(cmd.Context(), set); err != nil {
 			return err
 		}
 		return a.ShowValue(clusterSettings{p, append([]string{}, names...), *target}, func(t *ui.Table) {

@@ -123,11 +123,7 @@ func (a app) listKeys(ctx context.Context) (openapi.MasterKeyList, error) {
 	if err != nil {
 		return openapi.MasterKeyList{}, err
 	}
-	list, err := apicall.Answer[openapi.MasterKeyList](api.ListMasterKeysWithResponse(ctx))
-	if openapi.IsProblem(err, openapi.ProblemNotFound) {
-		err = fault.WithHint(err, "master keys need API servers of 0.10.0 or later")
-	}
-	return list, err
+	return apicall.Answer[openapi.MasterKeyList](api.ListMasterKeysWithResponse(ctx))
 }
 
 // findKey returns a master key, if its volumes are known.

@@ -38,14 +38,7 @@ func (a app) listDestinations(ctx context.Context) (openapi.DestinationList, err
 		return openapi.DestinationList{}, err
 	}
 	list, err := apicall.Answer[openapi.DestinationList](api.ListDestinationsWithResponse(ctx))
-	return list, needsNotifications(err)
-}
-
-func needsNotifications(err error) error {
-	if openapi.IsProblem(err, openapi.ProblemNotFound) {
-		return fault.WithHint(err, "notifications need API servers of 0.11.0 or later")
-	}
-	return err
+	return list, err
 }
 
 func (a app) newNotifyLs() *cobra.Command {
@@ -159,7 +152,7 @@ no silence.`,
 				for _, s := range begun {
 					ui.Note(a.Err, "warning: %s", a.silenceText(s))
 				}
-				return needsNotifications(err)
+				return err
 			}
 			begun = append(begun, s)
 		}

@@ -196,7 +196,7 @@ func resolve(ctx context.Context, a *ui.App, text string) (api *openapi.ClientWi
 
 func explain(err error) error {
 	if openapi.IsProblem(err, openapi.ProblemNotFound) {
-		return fault.WithHint(err, "`graven job ls` lists the jobs; API servers before 0.9.0 have none")
+		return fault.WithHint(err, "`graven job ls` lists the jobs")
 	}
 	return err
 }

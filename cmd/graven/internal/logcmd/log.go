@@ -197,8 +197,7 @@ the log's name.`,
 	return cmd
 }
 
-// confirmRemoval asks the user at the terminal for the log's name. Scripts, for which older
-// versions did not ask either, only get a note.
+// confirmRemoval asks the user at the terminal for the log's name. Scripts only get a note.
 func confirmRemoval(ctx context.Context, a *ui.App, l *openapi.Log) error {
 	if !ui.IsTerminal(a.In) {
 		ui.Note(a.Err, "note: deleting log %s without confirmation, because standard input is not a terminal; --yes avoids this note", l.Name)

@@ -64,7 +64,7 @@ func onDisk(a *ui.App, cmd *cobra.Command, change func(context.Context, *namedDi
 		}
 		state, err := change(cmd.Context(), d)
 		if err != nil {
-			return apicall.OlderServer(err)
+			return err
 		}
 		return a.ShowValue(d, func(t *ui.Table) { t.Row(fmt.Sprintf("store disk %s is %s", d, state)) })
 	}

@@ -159,7 +159,7 @@ func (fl *ServerFlags) Options(a *ui.App, log *slog.Logger) (o server.Options, d
 		_, o.MembersPort, _ = net.SplitHostPort(fl.Listen) // checkExposed has checked it
 		dial.FollowEvery = followEvery
 	}
-	if fl.follow && a.Files.CA != "" { // a setting of its own would keep an older server from starting
+	if fl.follow && a.Files.CA != "" { // the hosts' manager writes the file
 		if o.Identities.ClusterTokens, err = identity.LoadClusterTokens(a.Files, log); err != nil {
 			return o, dial, fault.WithHint(ui.TrimIdentityError(err), "delete the file; the service graven-manager writes it again")
 		}

@@ -98,8 +98,7 @@ func reportDetails(w io.Writer, p *openapi.Problem) {
 func ProblemHint(p *openapi.Problem) string {
 	switch p.Type {
 	case openapi.ProblemNotFound:
-		// Servers use one problem type for an unknown path and a missing object. This hint is for
-		// older servers, too, so only the text can tell the two apart.
+		// Servers use one problem type for an unknown path and a missing object. Only the text can tell the two apart.
 		if strings.HasPrefix(p.Detail, "the API has no such path") {
 			return "check the address in --api or GRAVEN_API: it ends before /v1; or the server is older than this program"
 		}

@@ -47,7 +47,7 @@ func TestProblemsAreExplained(t *testing.T) {
 	}
 }
 
-// The refusal for a job's lock names a writer only because older clients expect a writer.
+// The refusal for a job's lock names a writer only because its problem type has one.
 func TestWriterWithoutProcessIsNotShown(t *testing.T) {
 	t.Parallel()
 	var b strings.Builder

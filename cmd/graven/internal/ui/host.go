@@ -33,7 +33,7 @@ func PageCacheFlag(f *pflag.FlagSet, on *bool) {
 // WarnLate names the hosts whose managers have not confirmed a change.
 func (a *App) WarnLate(late []string) {
 	if len(late) > 0 {
-		Note(a.Err, "warning: not yet in effect on %s; a host follows when its manager runs release 0.10.0 or later: "+
+		Note(a.Err, "warning: not yet in effect on %s; a host follows when its manager runs: "+
 			"see `graven cluster ls`", words.List(late))
 	}
 }

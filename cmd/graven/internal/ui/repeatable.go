@@ -10,7 +10,7 @@ import (
 	"github.com/gravenio/graven/internal/files/textfile"
 )
 
-// wordList is the value of a flag that an earlier release read as one word.
+// wordList is the value of a flag that may be repeated, and takes its default as one word.
 type wordList struct {
 	words []string
 	given bool // words is no longer the default

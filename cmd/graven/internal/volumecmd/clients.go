@@ -144,7 +144,7 @@ func findClients(ctx context.Context, api *openapi.ClientWithResponses, name str
 	all, err := apicall.Answer[openapi.VolumeClients](api.GetVolumeClientsWithResponse(ctx,
 		v.VolumeID))
 	if err != nil {
-		return nil, apicall.OlderServer(err)
+		return nil, err
 	}
 	return &all, nil
 }

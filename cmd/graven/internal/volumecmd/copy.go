@@ -54,7 +54,7 @@ same task, and ` + "`graven operator cancel`" + ` stops it.`,
 		task, err := apicall.Answer[openapi.OperatorStatus](
 			api.MoveCopyWithResponse(apiclient.Repeatable(cmd.Context()), args[0], request))
 		if err != nil {
-			return apicall.OlderServer(err)
+			return err
 		}
 		if !noWait {
 			line := ui.WaitLine{App: a}

@@ -28,7 +28,7 @@ clone is then an ordinary volume, and can be moved. A deleted origin disappears
 with its last clone.
 
 In an encrypted volume, this also encrypts the blocks of a plain origin, even if
-release 0.10.0 has flattened the volume before.
+the volume is no clone any more.
 
 A job does this while the volume is used. The volume's gateway takes the job.
 For an idle volume, an agent takes it, or this command if no agent reaches the
@@ -67,8 +67,7 @@ cloned during its flatten.`,
 		}
 		v, err := m.Find(cmd.Context(), r.Volume)
 		if err == nil && v.Plaintext != "" && v.Plaintext != openapi.PlaintextNone {
-			ui.Note(a.Err, "warning: a part of volume %s may still be plain: upgrade its gateway and all agents "+
-				"to 0.11.0 or later, and repeat the command", v.Name)
+			ui.Note(a.Err, "warning: a part of volume %s may still be plain: repeat the command", v.Name)
 		}
 		return a.ShowValue(map[string]any{"volume": r.Volume, "copied_bytes": r.Copied}, func(t *ui.Table) {
 			t.Row("volume", r.Volume)
@@ -85,7 +84,7 @@ func flatten(ctx context.Context, a *ui.App, m *manage.Manager, r openapi.JobReq
 	if job == nil && (errors.Is(err, apiclient.ErrNoJobs) || openapi.IsProblem(err, openapi.ProblemConflict)) {
 		result, err := m.Flatten(ctx, r.Volume, manage.FlattenOptions{Rate: r.BytesPerSecond})
 		if errors.Is(err, manage.ErrInUse) {
-			err = fault.WithHint(err, "stop the gateway, or upgrade it and all API servers to 0.9.0 or later")
+			err = fault.WithHint(err, "stop the gateway, and repeat the command")
 		}
 		return result, err
 	}

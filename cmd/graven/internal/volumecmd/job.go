@@ -29,7 +29,7 @@ func (j *jobFlags) run(ctx context.Context, a *ui.App, m *manage.Manager, r open
 	case openapi.IsProblem(err, openapi.ProblemNameTaken):
 		return nil, fault.WithHint(err, "choose another name")
 	case errors.Is(err, apiclient.ErrNoJobs):
-		return nil, fault.WithHint(err, "jobs need release 0.9.0 on all API servers and the volume's gateway; most commands work without --no-wait")
+		return nil, fault.WithHint(err, "most commands work without --no-wait")
 	case openapi.IsProblem(err, openapi.ProblemNotFound) && (r.From != nil || r.Kind == openapi.JobDeleteSnapshot):
 		return nil, fault.WithHint(err, "`graven volume ls` lists the volumes, and `graven volume snapshot ls VOLUME` their snapshots")
 	case err != nil && fault.HasHint(err):

@@ -46,7 +46,6 @@ volume set archive --iops none
 volume set archive --iops 0
 volume set archive --iops -5
 volume set archive --bandwidth 100
-volume set db --iops 100
 top
 top --sort STORED -n 1
 top --host h1 --reverse

@@ -36,7 +36,7 @@ func TestEndOfALocalProxyLeavesAMappingAlone(t *testing.T) {
 	d.works(2)
 }
 
-// A `volume serve` of 0.11.0, or a hypervisor's hook, releases its host without a look at the mappings.
+// A hypervisor's hook releases its host without a look at the mappings.
 func TestReleaseEndsNoMapping(t *testing.T) {
 	s := newMappedSite(t)
 	s.run("volume takeover v --hostname h1")

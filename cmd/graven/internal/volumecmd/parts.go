@@ -32,12 +32,9 @@ func holdings(parts []openapi.VolumePart) map[string]holding {
 	return all
 }
 
-// isHealthy reports whether a copy counts. A server older than 0.10.0 does not say so, and knows no misplaced copies.
+// isHealthy reports whether a copy counts.
 func isHealthy(c *openapi.VolumeCopy) bool {
-	if c.Counts != nil {
-		return *c.Counts
-	}
-	return c.Complete && c.Missing == 0 && (c.State == openapi.CopyOK || c.State == openapi.CopyDraining)
+	return c.Counts != nil && *c.Counts
 }
 
 // partsText sums up the parts of a volume that has several.

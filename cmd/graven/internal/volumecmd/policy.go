@@ -69,7 +69,7 @@ the time, so that not all start at once.`,
 		}
 		set, err := apicall.Answer[openapi.Policy](api.SetPolicyWithResponse(ctx, name, apicall.SettingsOf(p)))
 		if err != nil {
-			return olderForPolicies(err)
+			return err
 		}
 		noteMissingTarget(ctx, a, api, set.Backup)
 		return a.ShowValue(set, func(t *ui.Table) { policyRows(t, set) })
@@ -106,7 +106,7 @@ func newPolicyLs(a *ui.App) *cobra.Command {
 			}
 			list, err := apicall.Answer[openapi.PolicyList](api.ListPoliciesWithResponse(cmd.Context()))
 			if err != nil {
-				return olderForPolicies(err)
+				return err
 			}
 			return a.ShowValue(list, func(t *ui.Table) { policyRows(t, list.Items...) })
 		},
@@ -230,11 +230,4 @@ func protectionRows(t *ui.Table, p *openapi.Protection) {
 	if p.FreezeError != "" {
 		t.Row("freeze fails", ui.Printable(p.FreezeError))
 	}
-}
-
-func olderForPolicies(err error) error {
-	if openapi.IsProblem(err, openapi.ProblemNotFound) {
-		return fault.WithHint(err, "policies need API servers of 0.10.0 or later")
-	}
-	return err
 }

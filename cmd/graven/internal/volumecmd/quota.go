@@ -126,7 +126,7 @@ func setQuota(
 	}
 	got, err := apicall.Answer[openapi.Quota](api.SetQuotaWithResponse(ctx, kind, name, to))
 	if err != nil {
-		return q, olderForQuotas(err)
+		return q, err
 	}
 	return got, nil
 }
@@ -144,13 +144,6 @@ func noteEffect(ctx context.Context, a *ui.App, api *openapi.ClientWithResponses
 	}
 }
 
-func olderForQuotas(err error) error {
-	if openapi.IsProblem(err, openapi.ProblemNotFound) {
-		return fault.WithHint(err, "quotas need API servers of 0.10.0 or later")
-	}
-	return err
-}
-
 func newQuotaLs(a *ui.App) *cobra.Command {
 	return &cobra.Command{
 		Use:     "ls",
@@ -164,7 +157,7 @@ func newQuotaLs(a *ui.App) *cobra.Command {
 			}
 			rsp, err := apicall.Checked(api.ListQuotasWithResponse(cmd.Context()))
 			if err != nil {
-				return olderForQuotas(err)
+				return err
 			}
 			list, err := apicall.Decoded[openapi.QuotaList](rsp.Body)
 			if err != nil {

@@ -130,7 +130,8 @@ func addExclusion(
 
 func showSet(a *ui.App, v *openapi.Volume, o *openapi.UpdateVolumeRequest, changesLog, changesGroups bool) error {
 	result := map[string]any{
-		"volume": v.Name, "store": v.Stores[0], "owner": v.Log.Owner, "groups": v.Log.Groups, "block_size_bytes": cmp.Or(v.BlockSizeBytes, apicall.FormerBlockSize),
+		"volume": v.Name, "store": v.Stores[0], "owner": v.Log.Owner, "groups": v.Log.Groups,
+		"block_size_bytes": v.BlockSizeBytes,
 	}
 	changesLimits := len(o.Limits) > 0
 	if changesLimits {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/words"
@@ -38,21 +37,11 @@ func createSnapshotGroup(ctx context.Context, a *ui.App, transport ui.TransportF
 	if err != nil {
 		return err
 	}
-	var list openapi.SnapshotList
-	switch job, err := flags.run(ctx, a, m, request); {
-	case errors.Is(err, apiclient.ErrNoJobs) && !flags.noWait:
-		results, err := m.CreateSnapshotGroup(ctx, names...)
-		if err != nil {
-			return err
-		}
-		for i := range results {
-			list.Items = append(list.Items, results[i].Snapshot)
-		}
-	case job == nil:
+	job, err := flags.run(ctx, a, m, request)
+	if job == nil {
 		return err
-	default:
-		list.Items = job.Result.Snapshots
 	}
+	list := openapi.SnapshotList{Items: job.Result.Snapshots}
 	return a.ShowValue(list, func(t *ui.Table) {
 		t.Row("SNAPSHOT", "CREATED", "SIZE")
 		for i, s := range list.Items {
@@ -91,10 +80,7 @@ func rollBackGroup(ctx context.Context, a *ui.App, transport ui.TransportFlags, 
 			return err
 		}
 	}
-	switch job, err := flags.run(ctx, a, m, request); {
-	case openapi.IsProblem(err, openapi.ProblemNotFound) && errors.Is(err, apiclient.ErrNoJobs):
-		return fault.WithHint(err, "upgrade all API servers to 0.9.0, or roll each volume back by itself before you start the guest")
-	case job == nil:
+	if job, err := flags.run(ctx, a, m, request); job == nil {
 		return err
 	}
 	ui.Note(a.Err, "All snapshots are still there, including newer snapshots. Start the volumes' gateways again, and then the guest.")

@@ -43,7 +43,7 @@ snapshot with clones.`,
 			noteOutdated(a, v)
 			list, answer, err := snapshotsOf(cmd.Context(), api, &v)
 			if err != nil {
-				return apicall.OlderServer(err)
+				return err
 			}
 			return a.Show(answer, func(t *ui.Table) { snapshotRows(t, list) })
 		},

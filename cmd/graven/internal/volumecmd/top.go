@@ -92,24 +92,17 @@ func (t *top) fetch(ctx context.Context, rows int) (list volumeList, total int, 
 	p := openapi.ListVolumesParams{Host: ui.Optional(t.host), Recent: new(true)}
 	if rows == 0 {
 		list, err = listVolumes(ctx, t.api, t.by, p)
-		return list, len(list.volumes), olderForTop(err)
+		return list, len(list.volumes), err
 	}
 	p.Sort, p.Reverse, p.Limit = &t.by.column, &t.by.reverse, new(int32(rows))
 	rsp, err := apicall.Checked(t.api.ListVolumesWithResponse(ctx, &p))
 	if err != nil {
-		return list, 0, olderForTop(err)
+		return list, 0, err
 	}
 	if err = list.decode(rsp.Body, t.by); rsp.JSON200 != nil {
 		total = rsp.JSON200.Total
 	}
 	return list, total, err
-}
-
-func olderForTop(err error) error {
-	if openapi.IsProblem(err, openapi.ProblemInvalidRequest) {
-		return fault.WithHint(err, "`graven top` needs API servers of 0.10.0 or later")
-	}
-	return err
 }
 
 // onTerminal runs on the terminal's alternate screen, and restores the terminal.

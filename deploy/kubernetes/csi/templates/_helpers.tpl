@@ -21,7 +21,7 @@ securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true,
 {{ if or .Values.snapshots.enabled .Values.snapshots.groups .Values.changedBlocks.enabled $found }}true{{ end }}
 {{- end }}
 
-{{/* Not empty if a pod runs the gateways. With --reuse-values, the values of 0.10.0 lack the newer keys. */}}
+{{/* Not empty if a pod runs the gateways. With --reuse-values, the stored values may lack these keys. */}}
 {{- define "graven.gatewayPod" -}}
 {{- $in := (.Values.gateways).in | default ((.Values.cluster).enabled | default false | ternary "pod" "host") -}}
 {{ if eq $in "pod" }}true{{ end }}

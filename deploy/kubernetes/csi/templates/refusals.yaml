@@ -15,16 +15,9 @@
 {{- end }}
 {{- end }}
 
-{{- $isFormer := lookup "v1" "PodTemplate" $.Release.Namespace "graven-guard" }}
 {{- range (lookup "v1" "Pod" $.Release.Namespace "").items }}
 {{- if and (eq (dig "labels" "app" "" .metadata) "graven-host") .spec.nodeName }}
 {{- $name := .spec.nodeName }}
-{{- /* The pods of 0.11.0 leave no note of a drain, so other hosts would restart while that node may be off. */}}
-{{- if and $isFormer (dig "spec" "unschedulable" false (lookup "v1" "Node" "" $name)) }}
-{{- if not (lookup "v1" "Pod" $.Release.Namespace (print .metadata.name "-guard")) }}
-{{- fail (printf "storage node %s is drained, and an upgrade from 0.11.0 would forget that: uncordon the node first" $name) }}
-{{- end }}
-{{- end }}
 {{- with include "graven.loses" (list $name (not .metadata.deletionTimestamp) $pod $cluster "cluster") }}
 {{- fail (printf "the values would stop the host on node %s, since %s: change the node first" $name .) }}
 {{- end }}

@@ -145,7 +145,7 @@ func TestProxmoxKeepsAGuestWhole(t *testing.T) {
 	t.Log("the claims of a CSI driver are no guest")
 	n.call("vdisk_alloc", "gv", 9999, "raw", "vm-9999-pvc-0a", 1024)
 	has("vm-9999-pvc-0a", "[]")
-	graven("volume set vm-9999-pvc-0a --together pve-9999") // as by 0.11.0
+	graven("volume set vm-9999-pvc-0a --together pve-9999") // as in stored data
 	n.activate("gv:vm-9999-pvc-0a")
 	n.poll()
 	has("vm-9999-pvc-0a", "[]")

@@ -101,8 +101,8 @@ func TestSidecarVersions(t *testing.T) {
 	}
 }
 
-// Helm takes over what the manifests of 0.8.0 have installed, and turns on changed blocks.
-func TestChartReplacesManifests(t *testing.T) {
+// An upgrade keeps the objects of the predecessor's chart, and turns on changed blocks.
+func TestChartUpgrade(t *testing.T) {
 	c := startCluster(t)
 	c.installSnapshots()
 	// The definition and the sidecar are in no Go module, so any object of this kind is accepted.
@@ -110,13 +110,10 @@ func TestChartReplacesManifests(t *testing.T) {
   metadata: {name: snapshotmetadataservices.cbt.storage.k8s.io, annotations: {api-approved.kubernetes.io: unapproved}},
   spec: {group: cbt.storage.k8s.io, scope: Cluster, names: {kind: SnapshotMetadataService, plural: snapshotmetadataservices},
     versions: [{name: v1beta1, served: true, storage: true, schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}}]}}`)
-	c.Run(`kubectl create namespace graven
-		released() { git -C "$repository" show "bafbe11:deploy/kubernetes/csi/$1.yaml" | sed "s|GRAVEN_IMAGE|old|; s|SIDECARS|old|"; }
-		for part in driver controller node snapshots; do released $part | kubectl apply -f -; done
-		kubectl -n graven patch deployment graven-csi-controller --patch "$(released snapshots-patch)"`)
+	c.Run(`git -C "$repository" archive 0a64091a:deploy/kubernetes csi | tar -x
+		helm install graven csi -n graven --create-namespace --set snapshots.enabled=true` + required)
 	const objects = "kubectl -n graven get csidrivers,storageclasses,volumesnapshotclasses,deployments,daemonsets -o json"
 	before := c.Run(objects + " | jq .items[].metadata.uid")
-	c.Run(c.Blocks("reference/older-releases.md", "From manifests to Helm")[0])
 	c.passPulls()
 	c.follow("Upgrade")
 	c.Want(before, objects+" | jq .items[].metadata.uid")

@@ -28,7 +28,7 @@ func TestShareLocksSurviveANewAddress(t *testing.T) {
 		l.Await("", "losetup --associated disk.img")
 	}
 
-	step(" csi", "n1", "127.0.0.2", false, nfsOK) // the server of 0.11.0
+	step(" csi", "n1", "127.0.0.2", false, nfsOK) // it stores the records that 0.11.0 has left
 	step(chart, "n1", "127.0.0.3", true, nfsOK)
 	step(chart, "n1", "127.0.0.4", true, nfsOK)
 	for _, stranger := range []string{"n2", "n3"} { // n1 misses two grace periods that don't end

@@ -8,22 +8,19 @@ import (
 	"github.com/gravenio/graven/internal/test/lab"
 )
 
-// An installation of 0.11.0 is upgraded with its own values. No later value may take a pod from a node that needs it.
+// An installation of 0.12.0 is upgraded with its own values. No later value may take a pod from a node that needs it.
 // The nodes are only objects.
 func TestChartKeepsWhatNodesNeed(t *testing.T) {
 	c := startEtcd(t)
 	c.startKubernetes(",-node-lifecycle-controller,-persistentvolume-attach-detach-controller")
 	c.addNode("node-1")
 	c.addNode("node-2")
-	c.Run(`git -C "$repository" archive 469995b9:deploy/kubernetes csi | tar -x
+	c.Run(`git -C "$repository" archive 0a64091a:deploy/kubernetes csi | tar -x
 		kubectl label node node-1 pool=a; kubectl label node node-2 pool=b graven.io/storage=true
 		helm install graven csi -n graven --create-namespace --set cluster.enabled=true` + required)
 	const classes = "kubectl get storageclasses -o jsonpath='{.items[*].parameters}'"
 	before := c.Run(classes)
 	c.Await("node-2", "kubectl -n graven get pods -l app=graven-host -o jsonpath='{.items[*].spec.nodeName}'")
-	c.Run("kubectl cordon node-2") // and it has no guard
-	c.wantRefused(upgrade, "node-2 is drained")
-	c.Run("kubectl uncordon node-2")
 	c.Run("helm upgrade graven" + chart + " -n graven --reuse-values")
 	if after := c.Run(classes); after != before {
 		t.Errorf("the class has %s after the upgrade, and had %s", after, before)

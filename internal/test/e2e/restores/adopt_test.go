@@ -3,10 +3,8 @@ package restores
 import (
 	"context"
 	"errors"
+	"io/fs"
 	"net/http"
-	"net/http/httptest"
-	"net/http/httputil"
-	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
@@ -26,25 +24,8 @@ import (
 type family struct {
 	e2e.IdleSite
 	store   string
-	program string // that creates them
 	content map[string][]byte
 	ids     map[string]string
-}
-
-func (f *family) run(args ...string) {
-	f.T.Helper()
-	api := f.API
-	if f.program != "graven" { // a program from before the jobs does each step itself, but does not say so
-		server, err := url.Parse(strings.Split(f.API, ",")[0])
-		f.OK(err)
-		proxy := httptest.NewServer(&httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
-			r.SetURL(server)
-			r.Out.Header.Set(apicall.StepHeader, "true")
-		}})
-		defer proxy.Close()
-		api = proxy.URL
-	}
-	e2e.Output(f.T, f.program, append(args, "--api", api)...)
 }
 
 func (f *family) write(volume string, n int) {
@@ -53,39 +34,61 @@ func (f *family) write(volume string, n int) {
 	f.content[volume] = e2e.RandomBytes(uint64(n), n)
 	f.OK(os.WriteFile(image, f.content[volume], 0o600))
 	f.OK(os.Truncate(image, 32<<20))
-	f.run("volume", "import", volume, image, "--yes")
+	f.Graven("volume", "import", volume, image, "--yes")
 }
 
 func (f *family) add(volume string, flags ...string) {
 	f.T.Helper()
-	f.run(append([]string{"volume", "create", volume, "--capacity", "64MiB", "--replicas", "1"}, flags...)...)
+	f.Graven(append([]string{"volume", "create", volume, "--capacity", "64MiB", "--replicas", "1"}, flags...)...)
 	f.ids[volume] = f.Show().Volume(volume).VolumeID
 }
 
 // newFamily makes plain, and the chain base, gone, leaf, of which gone is deleted. base has a second clone, twin, whose snapshot is deleted.
-func newFamily(h e2e.IdleSite, store, program string) *family {
+func newFamily(h e2e.IdleSite, store string) *family {
 	h.T.Helper()
-	f := &family{IdleSite: h, store: store, program: program, content: map[string][]byte{}, ids: map[string]string{}}
+	f := &family{IdleSite: h, store: store, content: map[string][]byte{}, ids: map[string]string{}}
 	for i, name := range []string{"plain", "base"} {
 		f.add(name, "--size", "32MiB", "--store", store)
 		f.write(name, (i+1)<<20)
 	}
 	for _, pair := range [][2]string{{"base@old", "twin"}, {"base@monday", "gone"}, {"gone@s", "leaf"}} {
 		from, _, _ := strings.Cut(pair[0], "@")
-		f.run("volume", "snapshot", "create", pair[0])
+		f.Graven("volume", "snapshot", "create", pair[0])
 		f.add(pair[1], "--from", pair[0])
 		f.content[pair[1]] = f.content[from]
 		if pair[1] == "gone" {
 			f.write("gone", 3<<20)
 		}
 	}
-	f.run("volume", "snapshot", "rm", "base@old")
+	f.Graven("volume", "snapshot", "rm", "base@old")
 	f.write("gone", 4<<20)
-	f.run("volume", "snapshot", "create", "gone@unused")
-	f.run("volume", "rm", "gone", "--snapshots", "--yes")
+	f.Graven("volume", "snapshot", "create", "gone@unused")
+	f.Graven("volume", "rm", "gone", "--snapshots", "--yes")
 	delete(f.content, "gone")
 	f.write("base", 5<<20)
 	return f
+}
+
+// removeDescriptions restarts the agents without the descriptions in the store.
+func (f *family) removeDescriptions() {
+	f.T.Helper()
+	folders := []string{f.store}
+	for _, a := range f.Agents() {
+		f.OK(a.Stop())
+		folders = append(folders, f.Disk(a.Name))
+	}
+	for _, folder := range folders {
+		_ = filepath.WalkDir(folder, func(path string, _ fs.DirEntry, _ error) error { // not each folder exists
+			if filepath.Base(path) == "graven-volume" {
+				f.OK(os.Remove(path))
+			}
+			return nil
+		})
+	}
+	for _, a := range f.Agents() {
+		f.OK(a.Start())
+	}
+	f.Up()
 }
 
 // loseEtcd starts the site with an empty etcd, and its agents as they advise.
@@ -189,7 +192,7 @@ func TestAdoptAfterEtcdIsLost(t *testing.T) {
 	e2e.Long(t)
 	for name, store := range map[string]string{"disks": apicall.ClusterStore, "folder": t.TempDir()} {
 		t.Run(name, func(t *testing.T) {
-			f := newFamily(e2e.NewIdleSite(t, e2e.ShortLease), store, "graven")
+			f := newFamily(e2e.NewIdleSite(t, e2e.ShortLease), store)
 			f.Graven("volume", "resize", "plain", "48MiB")
 			f.Graven("volume", "rename", "plain", "db")
 			for _, id := range []string{"d1", "d2"} {
@@ -224,7 +227,7 @@ func TestAdoptAfterEtcdIsLost(t *testing.T) {
 
 func TestAdoptFromABucket(t *testing.T) { // not in parallel: it sets keys in the environment
 	store := "s3://volumes/site?endpoint=" + e2e.StartS3(t).Endpoint
-	f := newFamily(e2e.NewIdleSite(t, e2e.LongLease), store, "graven")
+	f := newFamily(e2e.NewIdleSite(t, e2e.LongLease), store)
 	loseEtcd(f.IdleSite)
 	if all := storedIn(f.IdleSite, store); len(all) != 5 || all[f.ids["leaf"]].ClonedFrom != "gone@s" {
 		t.Fatalf("the list: %+v", all)
@@ -233,22 +236,15 @@ func TestAdoptFromABucket(t *testing.T) { // not in parallel: it sets keys in th
 	f.check(map[string]string{"plain": "plain", "base": "base", "twin": "twin", "leaf": "leaf"})
 }
 
-// A release without descriptions has written the volumes, and its agents serve the disks.
+// Stored volumes may have no descriptions.
 func TestAdoptVolumesWithoutDescriptions(t *testing.T) {
 	e2e.Long(t)
-	old := e2e.ReleasedProgram(t, e2e.BeforeGuard)
 	for name, store := range map[string]string{"disks": apicall.ClusterStore, "folder": t.TempDir()} {
 		t.Run(name, func(t *testing.T) {
 			h := e2e.NewIdleSite(t, e2e.ShortLease)
-			for _, a := range h.Agents() {
-				h.OK(a.Stop())
-				a.Use(old)
-				h.OK(a.Start())
-			}
-			h.Up()
-			h.Until("the disks are known", func() bool { return len(h.Disks()) == 2 })
-			f := newFamily(h, store, old)
+			f := newFamily(h, store)
 			loseEtcd(f.IdleSite)
+			f.removeDescriptions()
 			all := storedIn(f.IdleSite, store)
 			if len(all) != 5 || all[f.ids["base"]].Name != "" || all[f.ids["base"]].SizeBytes != 32<<20 || all[f.ids["gone"]].State != "deleted" {
 				t.Fatalf("the list: %+v", all)
@@ -273,7 +269,7 @@ func TestAdoptVolumesWithoutDescriptions(t *testing.T) {
 func TestAdoptAfterARestore(t *testing.T) {
 	e2e.Long(t)
 	h := e2e.NewIdleSite(t, e2e.ShortLease)
-	f := &family{IdleSite: h, program: "graven", content: map[string][]byte{}, ids: map[string]string{}}
+	f := &family{IdleSite: h, content: map[string][]byte{}, ids: map[string]string{}}
 	f.add("base", "--size", "32MiB", "--store", apicall.ClusterStore)
 	f.write("base", 1<<20)
 	backup := filepath.Join(h.Dir(), "yesterday")
@@ -285,7 +281,7 @@ func TestAdoptAfterARestore(t *testing.T) {
 	}
 	h.CopyEtcd(backup)
 	restarted()
-	f.run("volume", "snapshot", "create", "base@s")
+	f.Graven("volume", "snapshot", "create", "base@s")
 	f.add("clone", "--from", "base@s")
 	f.write("clone", 30<<20)
 	at := h.Copies("clone")[0]
