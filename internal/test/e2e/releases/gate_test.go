@@ -120,7 +120,7 @@ func TestSkippedRelease(t *testing.T) {
 	s.OK(first.Ready(s.Ctx()))
 	s.API = first.URL
 	s.Up()
-	s.Append("l1", "one")
+	s.Graven("log", "verify", "l1")
 
 	// The predecessor never lowers the record, not even on its own way back.
 	s.OK(first.Stop())
