@@ -32,8 +32,8 @@
 // then answers 404. [NoteLost] lets the caller recognize this case.
 //
 // A server of the previous release refuses a request with members that it does not know. It gets the request again
-// without those that the caller has marked as [Optional]. If a still older server refuses a member or a path, the
-// problem's detail says that the server must be upgraded.
+// without those that the caller has marked as [Optional]. If a server of a release before that refuses a member or a
+// path, the problem's detail says that the server must be upgraded.
 //
 // Requests go through the proxy that HTTP_PROXY or HTTPS_PROXY names, except to loopback and to
 // the hosts in NO_PROXY. What fails there is a [ProxyError]. See also [Options.DirectFirst].

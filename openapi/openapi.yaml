@@ -535,7 +535,7 @@ paths:
           x-go-type-skip-optional-pointer: false
           description: |
             Places as for a new volume: if too few daemons are up, but at least this many, daemons that are down complete
-            the placement. They come last in the answer. Since 0.11.0.
+            the placement. They come last in the answer.
           schema: {type: integer, format: int32, minimum: 1, maximum: 7}
           example: 2
         - name: replica_size
@@ -6301,7 +6301,7 @@ components:
         capacity_bytes: {$ref: '#/components/schemas/LogCapacity'}
         placement:
           type: object
-          description: The log's `PlacementRules`, without `exclude`. Since 0.11.0.
+          description: The log's `PlacementRules`, without `exclude`.
           x-go-type: PlacementRules
           properties:
             failure_domain: {type: string}
@@ -6559,7 +6559,7 @@ components:
       type: object
       description: |
         A step with which the writer of `log_id` moves the volume to a new log. `prepare` creates the log `next-v-VOLUME_ID`.
-        `commit` puts that log in the old log's place, and `abort` deletes it. Since 0.11.0.
+        `commit` puts that log in the old log's place, and `abort` deletes it.
       required: [step, writer_id, epoch, nonce]
       additionalProperties: false
       properties:
@@ -9876,7 +9876,7 @@ components:
           additionalProperties: {type: integer, minimum: 1}
         down_hosts:
           type: array
-          description: Up to 16 hosts whose daemons are down or unreachable. Since 0.11.0.
+          description: Up to 16 hosts whose daemons are down or unreachable.
           items: {type: string}
         needed_bytes:
           type: integer

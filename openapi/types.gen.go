@@ -2895,7 +2895,7 @@ type GuestRates struct {
 }
 
 // Handover A step with which the writer of `log_id` moves the volume to a new log. `prepare` creates the log `next-v-VOLUME_ID`.
-// `commit` puts that log in the old log's place, and `abort` deletes it. Since 0.11.0.
+// `commit` puts that log in the old log's place, and `abort` deletes it.
 type Handover struct {
 	// Epoch The writer's term; each open gets a higher one. 0 before the first open.
 	//
@@ -3869,7 +3869,7 @@ type Log struct {
 	// Owner Name of the client that the log belongs to, at first its creator; absent if the server did not authenticate clients then.
 	Owner string `json:"owner,omitempty,omitzero"`
 
-	// Placement The log's `PlacementRules`, without `exclude`. Since 0.11.0.
+	// Placement The log's `PlacementRules`, without `exclude`.
 	Placement PlacementRules `json:"placement,omitempty,omitzero"`
 
 	// ReplicaBytes Space that each replica uses in its pool, in bytes; the ring and its headers.
@@ -4497,7 +4497,7 @@ type PlacementProblem struct {
 	// Domains Number of failure domains that the eligible daemons are in.
 	Domains int `json:"domains"`
 
-	// DownHosts Up to 16 hosts whose daemons are down or unreachable. Since 0.11.0.
+	// DownHosts Up to 16 hosts whose daemons are down or unreachable.
 	DownHosts []string `json:"down_hosts,omitempty,omitzero"`
 
 	// Eligible Number of daemons that meet all rules except the failure domain.
@@ -7623,7 +7623,7 @@ type GetPlacementParams struct {
 	Replicas int32 `form:"replicas" json:"replicas"`
 
 	// AckQuorum Places as for a new volume: if too few daemons are up, but at least this many, daemons that are down complete
-	// the placement. They come last in the answer. Since 0.11.0.
+	// the placement. They come last in the answer.
 	AckQuorum *int32 `form:"ack_quorum,omitempty" json:"ack_quorum,omitempty"`
 
 	// ReplicaSize Size of the log on each daemon, in bytes; a multiple of 4096, 1 MiB to 1 TiB.

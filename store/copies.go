@@ -22,10 +22,6 @@ type Redundancy = copies.Redundancy
 // WeakCopies is a degraded volume: too few of its copies count.
 type WeakCopies = copies.WeakCopies
 
-// MisplacedReplica is a replica in the failure domain of another replica, or on a daemon without a
-// label that its log requires.
-type MisplacedReplica = copies.MisplacedReplica
-
 // StuckDrain is a draining disk, one of the volumes that can't leave it, and why.
 type StuckDrain = copies.StuckDrain
 

@@ -16,9 +16,6 @@ type StoredCopy = schema.StoredCopy
 // DaemonDisk is a daemon's disk in the view.
 type DaemonDisk = copies.DaemonDisk
 
-// MaxStoredCopies is the maximum number of copies on a disk.
-const MaxStoredCopies = copies.MaxStoredCopies
-
 // UnlistedVolumes returns the IDs of unregistered volumes for which daemons have reported copies,
 // and the IDs of deleted volumes whose objects are kept for clones.
 func (v *View) UnlistedVolumes() (unlisted, retired []string) {
@@ -59,9 +56,6 @@ func (s *Store) DrainDisk(ctx context.Context, daemonID string, number int, drai
 func (s *Store) ForgetDisk(ctx context.Context, daemonID string, number int) error {
 	return s.copies.ForgetDisk(ctx, daemonID, number)
 }
-
-// MaxDisks is the maximum number of store disks of a daemon.
-const MaxDisks = copies.MaxDisks
 
 // SplitDiskName returns the daemon and the number of a disk that a task names.
 func SplitDiskName(name string) (daemonID string, number int) {

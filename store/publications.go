@@ -7,9 +7,6 @@ import (
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
-// MaxPublications bounds the list that each proxy gets.
-const MaxPublications = publications.MaxPublications
-
 // Publish has an agent run the volume's gateway, and waits for that gateway until wait is closed. Unless shared is nil, it
 // sets whether the volume takes several writers.
 //

@@ -2,8 +2,6 @@ package store
 
 import (
 	"fmt"
-
-	"github.com/gravenio/graven/store/internal/copies"
 )
 
 // OriginCopies is a volume from which a clone descends, directly or indirectly, with its copies on
@@ -27,9 +25,6 @@ func (t *tables) origins(id string) (all []OriginCopies) {
 	}
 	return all
 }
-
-// Dependent is a clone that needs the copies of another volume.
-type Dependent = copies.Dependent
 
 // storeFailure returns why a volume can't use its store, or "". A gateway notices only the failures
 // of its own requests, so unavailable copies also count: while the volume is served, and, if an

@@ -4306,7 +4306,7 @@ export interface components {
             /** Format: int32 */
             ack_quorum: number;
             capacity_bytes: components["schemas"]["LogCapacity"];
-            /** @description The log's `PlacementRules`, without `exclude`. Since 0.11.0. */
+            /** @description The log's `PlacementRules`, without `exclude`. */
             placement?: {
                 failure_domain?: string;
                 transport?: string;
@@ -4550,7 +4550,7 @@ export interface components {
         };
         /**
          * @description A step with which the writer of `log_id` moves the volume to a new log. `prepare` creates the log `next-v-VOLUME_ID`.
-         *     `commit` puts that log in the old log's place, and `abort` deletes it. Since 0.11.0.
+         *     `commit` puts that log in the old log's place, and `abort` deletes it.
          */
         Handover: {
             /** @enum {string} */
@@ -7627,7 +7627,7 @@ export interface components {
             removed: {
                 [key: string]: number;
             };
-            /** @description Up to 16 hosts whose daemons are down or unreachable. Since 0.11.0. */
+            /** @description Up to 16 hosts whose daemons are down or unreachable. */
             down_hosts?: string[];
             /**
              * Format: int64
@@ -8454,7 +8454,7 @@ export interface operations {
                 replicas: number;
                 /**
                  * @description Places as for a new volume: if too few daemons are up, but at least this many, daemons that are down complete
-                 *     the placement. They come last in the answer. Since 0.11.0.
+                 *     the placement. They come last in the answer.
                  * @example 2
                  */
                 ack_quorum?: number;

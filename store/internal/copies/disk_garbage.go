@@ -21,7 +21,7 @@ const (
 
 // isCrowded reports whether a disk is nearly full even without its garbage. Beyond the fill limit, garbage is no
 // excuse: its collection may be stuck, or slower than the guests.
-func (t *Table) isCrowded(name string, d *schema.Disk, copies []schema.StoredCopy, at time.Time) bool {
+func (t *Table) isCrowded(d *schema.Disk, copies []schema.StoredCopy, at time.Time) bool {
 	if !t.IsNearlyFull(d) {
 		return false
 	}

@@ -18,7 +18,7 @@ func (v *View) CopiesToEvict(r *ReportDiskRequest, before []string) (ids []strin
 	v.RLock()
 	defer v.RUnlock()
 	t := v.t
-	crowded := t.isCrowded(r.DaemonID, &r.Disk, r.Copies, time.Now())
+	crowded := t.isCrowded(&r.Disk, r.Copies, time.Now())
 	if len(before) == 0 && !crowded {
 		return nil
 	}

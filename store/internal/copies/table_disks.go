@@ -127,7 +127,7 @@ func (t *Table) disk(name string) *DaemonDisk {
 	if out.Draining = row.Rec.Draining; t.hasSeveralDisks(DaemonOfDisk(name)) {
 		_, out.Number = SplitDiskName(name)
 	}
-	out.NearlyFull = t.isCrowded(name, &row.Rec.Disk, row.Rec.Copies, row.Rec.ReportedAt)
+	out.NearlyFull = t.isCrowded(&row.Rec.Disk, row.Rec.Copies, row.Rec.ReportedAt)
 	out.Leaving = len(row.Rec.Leaving)
 	for _, c := range row.Rec.Copies {
 		out.Damaged += c.Damaged

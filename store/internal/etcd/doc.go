@@ -21,7 +21,6 @@
 // renewed.
 //
 // Package store publishes DialOptions, External, EmbeddedOptions, Embedded and Health as aliases.
-// Their exported fields and methods are released API.
 //
 // # Concurrency
 //

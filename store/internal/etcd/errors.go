@@ -8,7 +8,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 )
 
-// Errors that package store publishes. Their texts are released.
+// Errors that package store publishes.
 var (
 	ErrUnavailable = errors.New("store: etcd is unavailable")
 	ErrNoSpace     = errors.New("store: etcd has no space left")

@@ -73,13 +73,13 @@ func (s *Service) ReportPublication(
 	if err = cmp.Or(err, s.checkRegistered(ctx, r.DaemonID)); err != nil {
 		return nil, err
 	}
-	take := func(ctx context.Context, h *records.Hosts, c *publicationChange) error {
+	take := func(_ context.Context, h *records.Hosts, c *publicationChange) error {
 		if r.Unreachable {
 			c.takeComplaint(h, &r)
 			return nil
 		}
 		if h.Record.Generation < h.Generation && hmac.Equal([]byte(r.Ticket), []byte(r.ticket(id, h.ID))) {
-			return s.reinstate(ctx, h, c, &r)
+			return s.reinstate(h, c, &r)
 		}
 		c.isUnfenced = c.Publication != nil && s.view.isConnected(h.ID, c.Fence)
 		return c.takeReport(h, &r)
@@ -183,7 +183,7 @@ func stamped(reported, known map[string]roster.Connection) map[string]roster.Con
 }
 
 // reinstate records a gateway that has outlasted a restore of etcd, with its clients. The daemons must confirm that it is not fenced.
-func (s *Service) reinstate(ctx context.Context, h *records.Hosts, c *publicationChange, r *PublicationReport) error {
+func (s *Service) reinstate(h *records.Hosts, c *publicationChange, r *PublicationReport) error {
 	switch p := s.view.Promises(&h.Log.Rec, h.Generation); {
 	case r.Gateway.Epoch == 0, r.Gateway.Epoch < max(p.Epoch, h.Log.Rec.Epoch):
 		return errNotHosted(h.Rec.Name)

@@ -2,7 +2,7 @@
 //
 // # What it promises
 //
-// Each error wraps one of the kinds that package store publishes. Their texts are released.
+// Each error wraps one of the kinds that package store publishes.
 //
 // # What it assumes
 //

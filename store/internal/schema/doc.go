@@ -8,8 +8,7 @@
 // know, so a server never misreads a newer record.
 //
 // Package store publishes some types of this package as aliases: those whose names don't end in
-// "Record", except for Header, RingKey, CloneState and OutageKind. Their exported fields and
-// methods are released API, so write a helper for such a type as a function.
+// "Record", except for Header, RingKey, CloneState and OutageKind.
 //
 // # What it assumes
 //

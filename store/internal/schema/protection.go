@@ -51,7 +51,7 @@ type ProtectionRecord struct {
 	// NoDefault keeps the default policy from the volume.
 	NoDefault bool   `json:"no_default,omitempty"`
 	Claim     string `json:"claim,omitempty"`
-	// FreezeFailedAt is when FreezeError was reported; zero before 0.12.0.
+	// FreezeFailedAt is when FreezeError was reported; a stored record may lack it.
 	FreezeFailedAt time.Time `json:"freeze_failed_at,omitzero"`
 	// FreezeError says why the last freeze of the guest has failed, and ThawError why the guest is still frozen.
 	FreezeError string `json:"freeze_error,omitempty"`

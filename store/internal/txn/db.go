@@ -10,7 +10,7 @@ import (
 	"github.com/gravenio/graven/store/internal/etcd"
 )
 
-// Errors of transactions. Their texts are released.
+// Errors of transactions.
 var (
 	ErrConflict = errors.New("store: conflict")
 	// ErrAgain says that a record has changed since the attempt has read it. Run starts the next attempt.

@@ -51,7 +51,7 @@ type Volume struct {
 	version    uint32
 	holds      []hold
 	keys       *openapi.WrappedKeys // nil unless it is encrypted
-	compressed bool                 // releases before 0.12.0 can't read its checkpoints
+	compressed bool                 // see isCompressed
 	shares     string               // the ID of a volume whose objects it needs, or ""
 }
 
@@ -142,8 +142,8 @@ func (h *holding) survey(ctx context.Context) *Volume {
 	return v
 }
 
-// isCompressed reports whether a checkpoint needs release 0.12.0, or that of a snapshot, which outlasts the expansion
-// of the data. It reads nothing for a volume whose description says that it has never had the option.
+// isCompressed reports whether a checkpoint has compressed or examined objects, or that of a snapshot, which outlasts
+// the expansion of the data. It reads nothing for a volume whose description says that it has never had the option.
 func (h *holding) isCompressed(ctx context.Context, top *format.Checkpoint) (bool, error) {
 	if top.HasForms() || (h.about != nil && h.about.Specification().Compress == nil) {
 		return top.HasForms(), nil
