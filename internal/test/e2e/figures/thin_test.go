@@ -18,6 +18,40 @@ func BenchmarkThinPools(b *testing.B) {
 	}
 }
 
+// BenchmarkFirstLap compares what a thin pool saves at a new volume's first open with what it costs a guest that writes
+// one lap of the log. The two kinds take turns, so that other work of the machine meets both.
+func BenchmarkFirstLap(b *testing.B) {
+	r := begin(b)
+	kinds := []string{"--thin=false", "--thin=true"}
+	clusters := []cluster{newCluster(b, kinds[0]), newCluster(b, kinds[1])}
+	for round := range 5 {
+		for _, size := range []string{"4k", "64k"} {
+			var open, lap [2]float64
+			for _, i := range []int{round % 2, 1 - round%2} {
+				open[i], lap[i] = clusters[i].firstLap(fmt.Sprint("v", round, "-", size), size)
+			}
+			for i, kind := range kinds {
+				r.add(kind+": serve a new volume, s", open[i])
+				r.add(kind+": first lap in writes of "+size+", s", lap[i])
+			}
+			r.add("thin saves at the open, s", open[0]-open[1])
+			r.add("thin costs in writes of "+size+", s", lap[1]-lap[0])
+		}
+	}
+}
+
+// firstLap returns the seconds until a new volume is served, and those that a guest takes to write its log's capacity.
+func (c cluster) firstLap(name, size string) (open, lap float64) {
+	c.graven("volume create " + name + " --size 64MiB --capacity 64MiB")
+	begun := time.Now()
+	g := c.serve(name)
+	open = time.Since(begun).Seconds()
+	w := g.fio("--rw=write --size=64m --bs=" + size).Write
+	g.stop()
+	c.graven("volume rm --yes " + name)
+	return open, w.Bytes / w.Rate
+}
+
 func BenchmarkThinPoolsSpace(b *testing.B) {
 	r := begin(b)
 	var pools [2][]string
