@@ -19,7 +19,6 @@ import (
 const (
 	firstReports = 30 * time.Second // between reports, until a server says how often
 	retryReport  = 5 * time.Second  // after one that has failed
-	retryOld     = time.Minute      // after one that the server does not know
 
 	// Bytes of texts in a report.
 	maxDiskError = 512
@@ -33,7 +32,7 @@ func (d *storeDisk) report(ctx context.Context) {
 	if !d.group.awaitFirstReport(ctx, d) {
 		return
 	}
-	api, every, said := d.a.api.Apart(), firstReports, ""
+	api, every, said := d.a.api.Apart(), firstReports, false
 	for next := time.Duration(0); sleepAtLeast(ctx, d.newsWait(), next, d.news) == nil; {
 		next = every
 		if !d.a.metrics.lease.Load() {
@@ -45,7 +44,7 @@ func (d *storeDisk) report(ctx context.Context) {
 			if tasks.ReportEverySeconds > 0 {
 				every = max(time.Duration(tasks.ReportEverySeconds*float64(time.Second)), leastRenewal)
 			}
-			next, said = every, ""
+			next, said = every, false
 			d.unneed(tasks.Remove, generation)
 			d.group.answered(d, tasks)
 			d.tests.asked(tasks.Test)
@@ -54,17 +53,14 @@ func (d *storeDisk) report(ctx context.Context) {
 			continue
 		}
 		next = retryReport
-		what := "the control plane refuses the report of the store disk; the agent tries again"
 		var problem *openapi.ProblemError
-		switch {
-		case ctx.Err() != nil || !errors.As(err, &problem) || openapi.IsProblem(err, openapi.ProblemLeaseExpired):
+		if ctx.Err() != nil || !errors.As(err, &problem) || openapi.IsProblem(err, openapi.ProblemLeaseExpired) {
 			continue // the lease's log says more
-		case openapi.IsProblem(err, openapi.ProblemNotFound):
-			next, what = retryOld, "this API server does not know store disks: no volume gets a copy here until all servers have the agent's release"
 		}
-		if said != what {
-			said = what
-			d.a.log.Warn(what, "api", api.URL(), "err", err)
+		if !said {
+			said = true
+			d.a.log.Warn("the control plane refuses the report of the store disk; the agent tries again",
+				"api", api.URL(), "err", err)
 		}
 	}
 }

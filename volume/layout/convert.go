@@ -106,8 +106,7 @@ func unconverted(top *format.Checkpoint, o *Options, compress bool, spared map[f
 // SetCompress says whether the volume wants its cold objects compressed, or expanded. With nil, they stay as they are.
 func (l *Layout) SetCompress(on *bool) { l.compress = on }
 
-// Compresses reports whether it wants compression, and can have it: version 1 has no merged objects, and ciphertext
-// does not compress.
+// Compresses reports whether it wants compression, and can have it: ciphertext does not compress.
 func (l *Layout) Compresses() bool {
 	return l.compress != nil && *l.compress && l.top.Keys == nil
 }

@@ -25,8 +25,7 @@ func canMark(v *volume.Volume) bool { return len(v.Snapshots()) < volume.MaxSnap
 func (i *importer) setMark(ctx context.Context, g *gateway.Gateway, left *imported.Unfinished, isAtBase bool) error {
 	if left == nil && !canMark(g.Volume) {
 		err := fmt.Errorf("volume %s can't have the snapshot that marks its disk during an import", i.volume.Name)
-		return fault.WithHint(fault.Mark(err, ErrInvalid), "delete one of its %d snapshots; "+
-			"a volume of format 1 needs `graven volume upgrade`", volume.MaxSnapshots)
+		return fault.WithHint(fault.Mark(err, ErrInvalid), "delete one of its %d snapshots", volume.MaxSnapshots)
 	}
 	var err error
 	switch {

@@ -83,7 +83,7 @@ func Of(v *openapi.Volume) *Description {
 	return d
 }
 
-// Specification returns the volume's specification, as far as the description's release has stored it.
+// Specification returns the volume's specification, as far as the description has it.
 func (d *Description) Specification() spec.Spec {
 	return spec.Or(d.Spec, spec.Spec{
 		BlockSizeBytes: d.BlockSize, Owner: d.Owner, Groups: d.Groups, Copies: d.Copies, MinCopies: d.MinCopies,
