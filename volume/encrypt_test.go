@@ -29,12 +29,18 @@ func (d *disk) withKeys(each ...byte) *disk {
 }
 
 // encryptedClone returns the disk of an encrypted clone of a plain volume, which has 40 segments with marked bytes.
+// The first three have version 1.
 func encryptedClone(t *testing.T) (*disk, *memory) {
 	t.Helper()
 	d, store := newSpace(t, 4<<20, func(o *Options) { o.SegmentBlocks = 16 })
 	v := d.open()
-	defer kill(v)
+	defer func() { kill(v) }()
 	for off := uint64(0); off < templateBytes; off += 16 * block {
+		if off == 3*16*block {
+			d.must(v.Close(t.Context()))
+			segmentsToVersion1(t, store)
+			v = d.open()
+		}
 		d.must(v.Write(t.Context(), marked(off, 16*block), off))
 	}
 	return d.cloneWith(v, format.ID{2}, nil).withKeys(1), store

@@ -76,12 +76,12 @@ func forReleased(t *testing.T, test func(t *testing.T, d *disk, want func(*Volum
 	}
 }
 
-// storedVersion returns the format of the newest head in the log.
-func (d *disk) storedVersion() uint32 {
+// storedHead returns the newest head in the log.
+func (d *disk) storedHead() *format.Head {
 	d.t.Helper()
 	head, _, err := (&Volume{log: d.log}).readLog()
 	d.must(err)
-	return head.Version
+	return head
 }
 
 // storedSizes returns the sizes of the disk's objects by their names.
@@ -119,12 +119,16 @@ func TestUpgradeSurvivesCrashes(t *testing.T) {
 			if _, err := Open(t.Context(), o); !errors.Is(err, errCrash) {
 				t.Fatalf("the open has ended with %v, and has appended no head", err)
 			}
-			if got := d.storedVersion(); (got == format.Version3) != takes {
+			if got := d.storedHead().Version; (got == format.Version3) != takes {
 				t.Errorf("the format is %d after a crash; the log has taken the head: %v", got, takes)
 			}
 			if now := d.storedSizes(); !maps.Equal(now, before) {
 				t.Errorf("the store has %v, and had %v", now, before)
 			}
+		}
+		head := d.storedHead()
+		if term, ok := head.TermOf(head.LastSegment); ok && head.LastTerm != term {
+			t.Errorf("the head gives its last segment the term %v, want %v", head.LastTerm, term)
 		}
 		o := d.options()
 		o.Log = crashingLog{d.log, false} // the open of an upgraded volume appends nothing
@@ -176,7 +180,7 @@ func TestRecoveryUpgrades(t *testing.T) {
 		t.Helper()
 		d.log, d.edit = newRingLog(len(d.log.ring)), func(o *Options) { o.CheckpointSegments = 1 }
 		d.recoverDisk("")
-		if got := d.storedVersion(); got != format.Version3 {
+		if got := d.storedHead().Version; got != format.Version3 {
 			t.Errorf("the recovered volume has format %d", got)
 		}
 		for range 2 { // the second time from a checkpoint that follows the recovered one
