@@ -37,7 +37,7 @@ func (h Hosts) Hosts(ctx context.Context, known string) (*serving.State, error) 
 		ctx = apiclient.WithTimeout(ctx, hostsWait+answerTime)
 	}
 	rsp, err := h.API.GetVolumeHostsWithResponse(ctx, h.VolumeID, &openapi.GetVolumeHostsParams{Known: known})
-	if err := h.check(ctx, rsp, err); err != nil {
+	if err := h.check(rsp, err); err != nil {
 		return nil, err
 	}
 	now := rsp.JSON200
@@ -87,23 +87,23 @@ func (h Hosts) TakeOver(ctx context.Context) error {
 func (h Hosts) list(ctx context.Context, r openapi.ListHostRequest) error {
 	r.EntryID, r.Host, r.ClientLevel = uuid.NewString(), h.Host, release.ClientLevel
 	rsp, err := h.API.ListHostWithResponse(apiclient.Repeatable(ctx), h.VolumeID, r)
-	return h.check(ctx, rsp, err)
+	return h.check(rsp, err)
 }
 
 // Announce implements serving.Control.
 func (h Hosts) Announce(ctx context.Context, entry string, p serving.Peer) error {
 	rsp, err := h.API.AnnounceGatewayWithResponse(ctx, h.VolumeID, entry, openapi.AnnounceGatewayRequest{Address: p.Address, Key: p.Key, ClientLevel: release.ClientLevel})
-	return h.check(ctx, rsp, err)
+	return h.check(rsp, err)
 }
 
 // Keep implements serving.Control.
 func (h Hosts) Keep(ctx context.Context, entry string) error {
 	rsp, err := h.API.AnnounceGatewayWithResponse(ctx, h.VolumeID, entry, openapi.AnnounceGatewayRequest{Ending: true})
-	return h.check(ctx, rsp, err)
+	return h.check(rsp, err)
 }
 
 // check returns the error of a call, as package serving knows it.
-func (h Hosts) check(ctx context.Context, rsp openapi.Response, err error) error {
+func (h Hosts) check(rsp openapi.Response, err error) error {
 	if err == nil {
 		err = openapi.Check(rsp)
 	}

@@ -42,13 +42,13 @@ func BenchmarkFirstLap(b *testing.B) {
 
 // firstLap returns the seconds until a new volume is served, and those that a guest takes to write its log's capacity.
 func (c cluster) firstLap(name, size string) (open, lap float64) {
-	c.graven("volume create " + name + " --size 64MiB --capacity 64MiB")
+	c.graven("volume create %s --size 64MiB --capacity 64MiB", name)
 	begun := time.Now()
 	g := c.serve(name)
 	open = time.Since(begun).Seconds()
 	w := g.fio("--rw=write --size=64m --bs=" + size).Write
 	g.stop()
-	c.graven("volume rm --yes " + name)
+	c.graven("volume rm --yes %s", name)
 	return open, w.Bytes / w.Rate
 }
 
