@@ -15,6 +15,7 @@ import (
 // maxBackupList limits an agent's list, in bytes. It has room for about 200,000 backups.
 const maxBackupList = 96 << 20
 
+// ListBackups implements api.StrictServerInterface.
 func (s *Server) ListBackups(
 	ctx context.Context, r api.ListBackupsRequestObject,
 ) (api.ListBackupsResponseObject, error) {

@@ -12,6 +12,7 @@ import (
 // maxMaintained limits the daemons in maintenance that a status lists.
 const maxMaintained = 256
 
+// BeginMaintenance implements api.StrictServerInterface.
 func (s *Server) BeginMaintenance(
 	ctx context.Context, r api.BeginMaintenanceRequestObject,
 ) (api.BeginMaintenanceResponseObject, error) {
@@ -22,6 +23,7 @@ func (s *Server) BeginMaintenance(
 	return api.BeginMaintenance200JSONResponse(daemon(d)), nil
 }
 
+// EndMaintenance implements api.StrictServerInterface.
 func (s *Server) EndMaintenance(
 	ctx context.Context, r api.EndMaintenanceRequestObject,
 ) (api.EndMaintenanceResponseObject, error) {

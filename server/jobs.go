@@ -23,6 +23,7 @@ const (
 	renewClaimEvery = store.JobClaimTTL / 5
 )
 
+// ListJobs implements api.StrictServerInterface.
 func (s *Server) ListJobs(_ context.Context, r api.ListJobsRequestObject) (api.ListJobsResponseObject, error) {
 	last, n, err := pageStart(r.Params.Limit, r.Params.Continue)
 	if err != nil {

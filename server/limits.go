@@ -8,6 +8,7 @@ import (
 	"github.com/gravenio/graven/store"
 )
 
+// GetVolumeLimits implements api.StrictServerInterface.
 func (s *Server) GetVolumeLimits(
 	_ context.Context, r api.GetVolumeLimitsRequestObject,
 ) (api.GetVolumeLimitsResponseObject, error) {
@@ -18,6 +19,7 @@ func (s *Server) GetVolumeLimits(
 	return api.GetVolumeLimits200JSONResponse(volumeLimits(v.Limits)), nil
 }
 
+// SetVolumeLimits implements api.StrictServerInterface.
 func (s *Server) SetVolumeLimits(
 	ctx context.Context, r api.SetVolumeLimitsRequestObject,
 ) (api.SetVolumeLimitsResponseObject, error) {

@@ -220,6 +220,7 @@ func (m *masterKeys) alarms() []alarm {
 	return m.failing
 }
 
+// ListMasterKeys implements api.StrictServerInterface.
 func (s *Server) ListMasterKeys(
 	ctx context.Context, _ api.ListMasterKeysRequestObject,
 ) (api.ListMasterKeysResponseObject, error) {

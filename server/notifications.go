@@ -114,6 +114,7 @@ func destinationAlarms(failing []openapi.Destination) (out []alarm) {
 	return out
 }
 
+// ListDestinations implements api.StrictServerInterface.
 func (s *Server) ListDestinations(
 	ctx context.Context, _ api.ListDestinationsRequestObject,
 ) (api.ListDestinationsResponseObject, error) {
@@ -130,6 +131,7 @@ func (s *Server) ListDestinations(
 	return list, nil
 }
 
+// TestDestination implements api.StrictServerInterface.
 func (s *Server) TestDestination(
 	ctx context.Context, r api.TestDestinationRequestObject,
 ) (api.TestDestinationResponseObject, error) {
@@ -146,12 +148,14 @@ func (s *Server) TestDestination(
 	return result, nil
 }
 
+// ForgetDestination implements api.StrictServerInterface.
 func (s *Server) ForgetDestination(
 	ctx context.Context, r api.ForgetDestinationRequestObject,
 ) (api.ForgetDestinationResponseObject, error) {
 	return api.ForgetDestination204Response{}, s.notifier.Forget(ctx, r.Destination)
 }
 
+// BeginSilence implements api.StrictServerInterface.
 func (s *Server) BeginSilence(
 	ctx context.Context, r api.BeginSilenceRequestObject,
 ) (api.BeginSilenceResponseObject, error) {
@@ -164,6 +168,7 @@ func (s *Server) BeginSilence(
 	return api.BeginSilence200JSONResponse{Kind: r.Kind, Until: until}, s.notifier.Silence(ctx, r.Kind, until)
 }
 
+// EndSilence implements api.StrictServerInterface.
 func (s *Server) EndSilence(
 	ctx context.Context, r api.EndSilenceRequestObject,
 ) (api.EndSilenceResponseObject, error) {

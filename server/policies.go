@@ -11,6 +11,7 @@ import (
 	"github.com/gravenio/graven/store"
 )
 
+// ListPolicies implements api.StrictServerInterface.
 func (s *Server) ListPolicies(
 	_ context.Context, _ api.ListPoliciesRequestObject,
 ) (api.ListPoliciesResponseObject, error) {
@@ -21,6 +22,7 @@ func (s *Server) ListPolicies(
 	return list, nil
 }
 
+// GetPolicy implements api.StrictServerInterface.
 func (s *Server) GetPolicy(
 	_ context.Context, r api.GetPolicyRequestObject,
 ) (api.GetPolicyResponseObject, error) {
@@ -31,6 +33,7 @@ func (s *Server) GetPolicy(
 	return api.GetPolicy200JSONResponse(policy(p)), nil
 }
 
+// SetPolicy implements api.StrictServerInterface.
 func (s *Server) SetPolicy(
 	ctx context.Context, r api.SetPolicyRequestObject,
 ) (api.SetPolicyResponseObject, error) {
@@ -43,6 +46,7 @@ func (s *Server) SetPolicy(
 	return api.SetPolicy200JSONResponse(policy(p)), nil
 }
 
+// DeletePolicy implements api.StrictServerInterface.
 func (s *Server) DeletePolicy(
 	ctx context.Context, r api.DeletePolicyRequestObject,
 ) (api.DeletePolicyResponseObject, error) {
@@ -52,6 +56,7 @@ func (s *Server) DeletePolicy(
 	return api.DeletePolicy204Response{}, nil
 }
 
+// ListTargets implements api.StrictServerInterface.
 func (s *Server) ListTargets(
 	_ context.Context, _ api.ListTargetsRequestObject,
 ) (api.ListTargetsResponseObject, error) {

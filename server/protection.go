@@ -13,6 +13,7 @@ import (
 	"github.com/gravenio/graven/store"
 )
 
+// GetProtection implements api.StrictServerInterface.
 func (s *Server) GetProtection(
 	_ context.Context, r api.GetProtectionRequestObject,
 ) (api.GetProtectionResponseObject, error) {
@@ -28,6 +29,7 @@ func (s *Server) GetProtection(
 	return api.GetProtection200JSONResponse(out), nil
 }
 
+// SetProtection implements api.StrictServerInterface.
 func (s *Server) SetProtection(
 	ctx context.Context, r api.SetProtectionRequestObject,
 ) (api.SetProtectionResponseObject, error) {
@@ -42,6 +44,7 @@ func (s *Server) SetProtection(
 	return api.SetProtection200JSONResponse(deref(protection(v.Protection))), nil
 }
 
+// ReportProtection implements api.StrictServerInterface.
 func (s *Server) ReportProtection(
 	ctx context.Context, r api.ReportProtectionRequestObject,
 ) (api.ReportProtectionResponseObject, error) {

@@ -8,6 +8,7 @@ import (
 	"github.com/gravenio/graven/store"
 )
 
+// ListQuotas implements api.StrictServerInterface.
 func (s *Server) ListQuotas(
 	_ context.Context, _ api.ListQuotasRequestObject,
 ) (api.ListQuotasResponseObject, error) {
@@ -18,6 +19,7 @@ func (s *Server) ListQuotas(
 	return list, nil
 }
 
+// GetQuota implements api.StrictServerInterface.
 func (s *Server) GetQuota(
 	_ context.Context, r api.GetQuotaRequestObject,
 ) (api.GetQuotaResponseObject, error) {
@@ -30,6 +32,7 @@ func (s *Server) GetQuota(
 	return nil, &notFoundError{"quota of", holder.String()}
 }
 
+// SetQuota implements api.StrictServerInterface.
 func (s *Server) SetQuota(
 	ctx context.Context, r api.SetQuotaRequestObject,
 ) (api.SetQuotaResponseObject, error) {
@@ -41,6 +44,7 @@ func (s *Server) SetQuota(
 	return api.SetQuota200JSONResponse(quota(&q)), nil
 }
 
+// DeleteQuota implements api.StrictServerInterface.
 func (s *Server) DeleteQuota(
 	ctx context.Context, r api.DeleteQuotaRequestObject,
 ) (api.DeleteQuotaResponseObject, error) {
@@ -50,6 +54,7 @@ func (s *Server) DeleteQuota(
 	return api.DeleteQuota204Response{}, nil
 }
 
+// ReserveGrowth implements api.StrictServerInterface.
 func (s *Server) ReserveGrowth(
 	ctx context.Context, r api.ReserveGrowthRequestObject,
 ) (api.ReserveGrowthResponseObject, error) {

@@ -13,6 +13,7 @@ import (
 	"github.com/gravenio/graven/store"
 )
 
+// PlanRecovery implements api.StrictServerInterface.
 func (s *Server) PlanRecovery(
 	ctx context.Context, r api.PlanRecoveryRequestObject,
 ) (api.PlanRecoveryResponseObject, error) {

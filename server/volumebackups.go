@@ -11,6 +11,7 @@ import (
 	"github.com/gravenio/graven/store"
 )
 
+// RollbackVolume implements api.StrictServerInterface.
 func (s *Server) RollbackVolume(
 	ctx context.Context, r api.RollbackVolumeRequestObject,
 ) (api.RollbackVolumeResponseObject, error) {
@@ -21,6 +22,7 @@ func (s *Server) RollbackVolume(
 	return api.RollbackVolume204Response{}, nil
 }
 
+// ListVolumeBackups implements api.StrictServerInterface.
 func (s *Server) ListVolumeBackups(
 	ctx context.Context, r api.ListVolumeBackupsRequestObject,
 ) (api.ListVolumeBackupsResponseObject, error) {

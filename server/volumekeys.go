@@ -107,6 +107,7 @@ func (s *Server) keysForDownload(ctx context.Context, volumeID string) ([]byte, 
 	return nil, nil
 }
 
+// UnwrapVolumeKeys implements api.StrictServerInterface.
 func (s *Server) UnwrapVolumeKeys(
 	ctx context.Context, r api.UnwrapVolumeKeysRequestObject,
 ) (api.UnwrapVolumeKeysResponseObject, error) {
@@ -117,6 +118,7 @@ func (s *Server) UnwrapVolumeKeys(
 	return api.UnwrapVolumeKeys200JSONResponse{DataKeys: keys}, nil
 }
 
+// RewrapVolumeKeys implements api.StrictServerInterface.
 func (s *Server) RewrapVolumeKeys(
 	ctx context.Context, r api.RewrapVolumeKeysRequestObject,
 ) (api.RewrapVolumeKeysResponseObject, error) {
@@ -136,6 +138,7 @@ func (s *Server) RewrapVolumeKeys(
 	return api.RewrapVolumeKeys200JSONResponse(*next), nil
 }
 
+// RecordVolumeKeys implements api.StrictServerInterface.
 func (s *Server) RecordVolumeKeys(
 	ctx context.Context, r api.RecordVolumeKeysRequestObject,
 ) (api.RecordVolumeKeysResponseObject, error) {
