@@ -92,9 +92,12 @@ func (w *world) planPromises() {
 		if x == nil || !x.opened {
 			return
 		}
-		if w.chance(0.3) {
+		switch {
+		case w.chance(0.3):
 			x.keepOnePromise()
-		} else {
+		case w.chance(0.4): // it gets the answers that are under way when its successor has opened the log
+			x.sleep(3 * promiseLength)
+		default:
 			x.sleepThroughRestarts()
 		}
 		w.newWriter()
