@@ -44,7 +44,7 @@ linters:
               desc: compare with go-cmp or plain Go and say what was wanted
         etcd:
           list-mode: lax
-          files: ["!**/store/*.go", "!**/store/internal/**", "!**/cmd/graven/**", "!**/internal/hosts/**", "!**/internal/test/controlplane/**", "!**/internal/test/e2e/**", "!**/internal/test/fleet/**", "!**/internal/test/soak/**", "!**/internal/test/testcluster/**", "!**/tools/bench/peers/**", "!$test"]
+          files: ["!**/store/*.go", "!**/store/internal/**", "!**/cmd/graven/**", "!**/internal/hosts/**", "!**/internal/test/controlplane/**", "!**/internal/test/e2e/**", "!**/internal/test/fleet/**", "!**/internal/test/soak/**", "!**/internal/test/testcluster/**", "!**/tools/bench/**", "!$test"]
           deny:
             - pkg: go.etcd.io/etcd
               desc: only store and its internal packages know etcd, cmd/graven embeds it, the hosts' manager runs it, and harnesses look at it

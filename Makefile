@@ -106,16 +106,16 @@ bench: build ## benchmarks of the packages, then log against bare fabric, pools 
 	go test -run '^$$' -bench '$(BENCH)' -benchtime $(BENCHTIME) -benchmem ./...
 	$(BIN)/graven bench fabric
 	$(BIN)/graven bench log
-	$(BIN)/graven bench pmem
+	go run -C tools/bench ./pmem -baseline $(BIN)
 
 .PHONY: bench-peers
 bench-peers: build ## Graven beside NATS JetStream, etcd and a bare exchange in C; 3 minutes
 	$(CC) -O2 -Wall -Wextra -Werror -o $(BIN)/exchange tools/bench/exchange.c
-	cd tools/bench/peers && go build -o $(BIN)/peers .
+	go build -C tools/bench -o $(BIN)/peers ./peers
 	$(BIN)/peers -graven $(BIN)/graven -exchange $(BIN)/exchange
 
 .PHONY: bench-baseline
-bench-baseline: ## build bin/pmem_baseline, what `graven bench pmem` is measured beside; needs libpmem-dev
+bench-baseline: ## build bin/pmem_baseline, what tools/bench/pmem is measured beside; needs libpmem-dev
 	@mkdir -p $(BIN)
 	$(CC) -O2 -Wall -Wextra -Werror -msse4.2 -o $(BIN)/pmem_baseline tools/bench/pmem_baseline.c -lpmem
 
@@ -254,7 +254,7 @@ script-lint: $(OXLINT) ## lint shell scripts, JavaScript and TypeScript
 
 .PHONY: tools-check
 tools-check: $(LINT) ## test and lint the modules below tools
-	@export $(HASTY); status=0; for module in tools tools/compat tools/bench/peers; do \
+	@export $(HASTY); status=0; for module in tools tools/compat tools/bench; do \
 		($(call gotest,$${module##*/},env -C $$module,,./...)) || status=1; \
 		env -C $$module $(LINT) run ./... || status=1; \
 	done; exit $$status

@@ -1,7 +1,7 @@
 /*
  * What libpmem takes to do what an append to a pool of medium pmem does: the
  * CRC32C of some bytes, and then pmem_memcpy_persist of them, round and round in a
- * mapped file. Run by `graven bench pmem --baseline`; built by `make bench-baseline`.
+ * mapped file. Run by tools/bench/pmem; built by `make bench-baseline`.
  *
  *   pmem_baseline FOLDER [MILLISECONDS [RING_MIB [WHAT SIZE]]]
  *

@@ -8,10 +8,11 @@ import (
 	"testing"
 )
 
-// Users get `graven bench` with the program, so it grows no further. A new measurement for developers is a Go benchmark, or goes into tools/bench/peers.
+// Users get `graven bench` with the program, so it grows no further. A new measurement for developers is a Go
+// benchmark, or goes into tools/bench.
 func TestBenchDoesNotGrow(t *testing.T) {
 	t.Parallel()
-	const most = 4610
+	const most = 3100
 	lines := 0
 	for _, pattern := range []string{"../../../cmd/graven/internal/bench/*.go", "../../../cmd/graven/internal/benchcmd/*.go"} {
 		files, _ := filepath.Glob(pattern)

@@ -1,9 +1,6 @@
 package bench
 
 import (
-	"context"
-	"errors"
-	"fmt"
 	"math"
 	"testing"
 	"time"
@@ -56,33 +53,3 @@ func TestMedian(t *testing.T) {
 }
 
 // A disk that takes longer for a write than --duration is measured all the same.
-func TestFioIsGivenTimeForAWrite(t *testing.T) {
-	t.Parallel()
-	slow := func(write time.Duration) func(context.Context, time.Duration) (work, error) {
-		return patiently(func(_ context.Context, d time.Duration) (work, error) {
-			if d < write {
-				return work{}, fmt.Errorf("%w: none in %v", errNoWrites, d)
-			}
-			return work{ops: 1, elapsed: d}, nil
-		})
-	}
-	if w, err := slow(5*time.Millisecond)(t.Context(), time.Millisecond); err != nil || w.elapsed != 8*time.Millisecond {
-		t.Errorf("a slow disk: %+v, %v", w, err)
-	}
-	if _, err := slow(time.Hour)(t.Context(), time.Millisecond); !errors.Is(err, errNoWrites) {
-		t.Errorf("a stuck disk: %v", err)
-	}
-}
-
-func TestParseFio(t *testing.T) {
-	t.Parallel()
-	w, err := parseFio([]byte("note: both iodepth >= 1\n" + `{"jobs":[{"error":0,"write":{"io_bytes":819200,"total_ios":200,"iops":400.0}}]}`))
-	if err != nil || w.ops != 200 || w.bytes != 819200 || w.elapsed != 500*time.Millisecond {
-		t.Errorf("%+v, %v", w, err)
-	}
-	for _, text := range []string{"", "fio: failed", "{", `{"jobs":[]}`, `{"jobs":[{"error":28,"write":{"total_ios":1,"iops":1}}]}`, `{"jobs":[{"write":{"total_ios":0,"iops":0}}]}`} {
-		if w, err := parseFio([]byte(text)); err == nil {
-			t.Errorf("%q was taken for %+v", text, w)
-		}
-	}
-}

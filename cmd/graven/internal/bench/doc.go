@@ -1,9 +1,9 @@
-// Package bench measures what `graven bench` reports: a replicated log beside a bare exchange
-// of the same bytes, pools beside libpmem and fio, and the API of a large cluster.
+// Package bench measures what `graven bench` reports: a volume, a replicated log beside a bare exchange of the same
+// bytes, and a takeover. The benchmarks that only developers use are in tools/bench.
 //
 // # What it promises
 //
-// Log, Fabric, PMem and API measure, and return figures that the program shows as text or as
+// Volume, Log, Fabric and Failover measure, and return figures that the program shows as text or as
 // JSON. Subjects that are compared are measured in the same run, in turns. What a measurement
 // creates is removed at its end: files, processes, and logs of a running cluster.
 //

@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"syscall"
 	"time"
+
+	"github.com/gravenio/graven/internal/subprocess"
 )
 
 // VolumeOptions are those of Volume.
@@ -144,7 +146,7 @@ func (b *volumeBench) startDisks(ctx context.Context) error {
 		}
 	}
 	place, _ := b.place()
-	_, err := output(ctx, b.Host.Program("volume", "create", volumeName, "--api", b.cluster.api,
+	_, err := subprocess.Output(ctx, b.Host.Program("volume", "create", volumeName, "--api", b.cluster.api,
 		"--size", strconv.FormatInt(b.Size, 10), "--capacity", strconv.FormatInt(b.Ring, 10), "--store", place,
 		"--replicas", strconv.Itoa(b.Replicas), "--ack", strconv.Itoa(b.Ack), "--media", b.cluster.media))
 	if err != nil {

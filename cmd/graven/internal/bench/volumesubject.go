@@ -185,7 +185,7 @@ func (s *nbdSubject) fio(ctx context.Context, w volumeWork) (*VolumeFigure, floa
 	} else {
 		args = append(args, fmt.Sprintf("--io_size=%d", w.bytes))
 	}
-	text, err := output(ctx, exec.Command(s.tools.fio, args...))
+	text, err := subprocess.Output(ctx, exec.Command(s.tools.fio, args...))
 	if err != nil {
 		return nil, 0, err
 	}
@@ -236,7 +236,7 @@ func parseFioDisk(text []byte) (*VolumeFigure, float64, error) {
 
 func (s *nbdSubject) qemuImg(ctx context.Context, w volumeWork) (*VolumeFigure, float64, error) {
 	ops := max(w.bytes/volumeBlock, 1)
-	text, err := output(ctx, exec.Command(s.tools.qemuImg, "bench", "-f", "raw", "-t", "none", "-w",
+	text, err := subprocess.Output(ctx, exec.Command(s.tools.qemuImg, "bench", "-f", "raw", "-t", "none", "-w",
 		"-c", strconv.FormatInt(ops, 10), "-d", strconv.Itoa(w.depth), "-s", strconv.Itoa(volumeBlock), s.uri))
 	if err != nil {
 		return nil, 0, err

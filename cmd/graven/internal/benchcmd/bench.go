@@ -31,9 +31,9 @@ const (
 
 // New returns the command `graven bench`.
 func New(a *ui.App) *cobra.Command {
-	return ui.Group("bench", "Measure logs, volumes, pools and the API on this machine",
-		"Measure logs, volumes, pools and the API on this machine.",
-		newBenchLog(a), newBenchFailover(a), newBenchVolume(a), newBenchFabric(a), newBenchPMem(a), newBenchAPI(a), newBenchServe(a))
+	return ui.Group("bench", "Measure logs and volumes on this machine",
+		"Measure logs and volumes on this machine.",
+		newBenchLog(a), newBenchFailover(a), newBenchVolume(a), newBenchFabric(a), newBenchServe(a))
 }
 
 func newBenchLog(a *ui.App) *cobra.Command {

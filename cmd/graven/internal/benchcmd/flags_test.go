@@ -4,10 +4,7 @@ import (
 	"bytes"
 	"strings"
 	"testing"
-	"time"
 
-	"github.com/gravenio/graven/agent"
-	"github.com/gravenio/graven/cmd/graven/internal/bench"
 	"github.com/gravenio/graven/cmd/graven/internal/cmdtest"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 )
@@ -30,39 +27,11 @@ func TestBenchWrongUsage(t *testing.T) {
 		{"volume --capacity 1MiB", "--capacity is 1MiB: must be 64MiB to 64GiB"},
 		{"volume --laps 0", "--laps is 0: must be 1 to 1000"},
 		{"volume --rounds 0", "--rounds is 0"},
-		{"api --daemons 2", "--daemons is 2: must be 3 to"},
 	} {
 		var out, errs bytes.Buffer
 		status := cmdtest.Command(New).Run(t.Context(), append([]string{"bench"}, strings.Fields(tt.args)...), ui.Streams{Out: &out, Err: &errs})
 		if status != ui.ExitUsage || !strings.Contains(errs.String(), tt.want) {
 			t.Errorf("bench %s: exit status %d, said %q; want %q", tt.args, status, errs.String(), tt.want)
-		}
-	}
-}
-
-func TestBenchPMemFlags(t *testing.T) {
-	t.Parallel()
-	good := bench.PMemOptions{
-		Media: []string{agent.MediaFile}, Appenders: 2, Ring: 4 << 20, OpenRing: 4 << 20, Rounds: 1, Duration: time.Second, Durability: "auto",
-	}
-	if err := checkBenchPMem(&good); err != nil {
-		t.Fatal(err)
-	}
-	for want, change := range map[string]func(*bench.PMemOptions){
-		"--media needs at least one":           func(fl *bench.PMemOptions) { fl.Media = nil },
-		"--media is empty":                     func(fl *bench.PMemOptions) { fl.Media = []string{""} },
-		`--media is "tape"`:                    func(fl *bench.PMemOptions) { fl.Media = []string{"tape"} },
-		`--durability is "hope"`:               func(fl *bench.PMemOptions) { fl.Durability = "hope" },
-		"--appenders is 1: must be 2 to 256":   func(fl *bench.PMemOptions) { fl.Appenders = 1 },
-		"--ring is 1MiB: must be 4MiB":         func(fl *bench.PMemOptions) { fl.Ring = 1 << 20 },
-		"--open-ring is 65GiB: must be 4MiB":   func(fl *bench.PMemOptions) { fl.OpenRing = 65 << 30 },
-		"--rounds is 0":                        func(fl *bench.PMemOptions) { fl.Rounds = 0 },
-		"--duration is 1µs: must be at least ": func(fl *bench.PMemOptions) { fl.Duration = time.Microsecond },
-	} {
-		fl := good
-		change(&fl)
-		if err := checkBenchPMem(&fl); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%v, want %q", err, want)
 		}
 	}
 }

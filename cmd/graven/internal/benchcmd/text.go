@@ -40,54 +40,6 @@ func benchRows(t *ui.Table, r *bench.Result) {
 	}
 }
 
-func benchPMemRows(t *ui.Table, r *bench.PMemResult) {
-	fmt.Fprintf(t, "%s rings; %d CPUs; medians of %d rounds of %v\n", words.Size(r.Ring), r.CPUs, r.Rounds, ui.Seconds(r.Seconds))
-	for _, n := range r.Notes {
-		fmt.Fprintf(t, "note: %s\n", n)
-	}
-	said := map[string]bool{}
-	for _, i := range r.Items {
-		if i.Missing != "" && !said[i.Missing] {
-			said[i.Missing] = true
-			fmt.Fprintf(t, "missing: %s\n", i.Missing)
-		}
-	}
-	fmt.Fprintln(t)
-	t.Row("MEDIA", "WHAT", "SIZE", "BY", "", "OPS/S", "TIME/OP", "BYTES/S")
-	for _, i := range r.Items {
-		row := func(name string, figures ...any) {
-			t.Row(append([]any{i.Media, i.What, words.Size(i.Size), i.Appenders, name}, figures...)...)
-		}
-		figure := func(name string, f *bench.PMemFigure) {
-			if f != nil {
-				row(name, rate(f.Rate), ui.SecondsText(f.Time), words.Size(int64(f.Bytes)))
-			}
-		}
-		figure("graven", i.Graven)
-		figure(i.Beside, i.Baseline)
-		switch {
-		case i.Ratio != nil:
-			row("graven/"+i.Beside, times(i.Ratio.Rate), times(i.Ratio.Time), times(i.Ratio.Bytes))
-		case i.Missing != "":
-			row(i.Beside, "missing", "", "")
-		}
-		if i.Scale > 0 {
-			row("many/one", times(i.Scale), "", "")
-		}
-	}
-}
-
-func benchAPIRows(t *ui.Table, r *bench.APIResult) {
-	fmt.Fprintf(t, "%d daemons, %d logs; %d CPUs\n\n", r.Daemons, r.Logs, r.CPUs)
-	t.Row("CALL", "CALLS", "CALLS/S", "P50", "P99", "CPU/CALL")
-	for _, i := range r.Items {
-		t.Row(i.Call, i.Calls, rate(i.Rate), ui.SecondsText(i.P50), ui.SecondsText(i.P99), ui.SecondsText(i.CPU))
-	}
-	if r.Volumes > 0 {
-		fmt.Fprintf(t, "\n%d volumes; %d leases were lost; etcd has %s\n", r.Volumes, r.LostLeases, words.Size(r.EtcdBytes))
-	}
-}
-
 func rate(perSecond float64) string { return strconv.FormatFloat(perSecond, 'f', 0, 64) }
 
 func times(ratio float64) string {

@@ -1,10 +1,11 @@
-package bench
+package main
 
 import (
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"log"
 	"log/slog"
 	"net"
 	"net/http"
@@ -22,6 +23,7 @@ import (
 	"github.com/google/uuid"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/gravenio/graven/internal/release"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/server"
@@ -30,8 +32,6 @@ import (
 
 // APIOptions are those of API.
 type APIOptions struct {
-	// Host provides the version and the notes.
-	Host Host
 	// Daemons is how many daemons are simulated.
 	Daemons int
 	// Logs is how many logs of three replicas are created on them.
@@ -50,25 +50,25 @@ type APIOptions struct {
 
 // APIResult is the result of API.
 type APIResult struct {
-	Version string    `json:"version"`
-	CPUs    int       `json:"cpus"`
-	Daemons int       `json:"daemons"`
-	Logs    int       `json:"logs"`
-	Items   []APIItem `json:"items"`
+	Version string
+	CPUs    int
+	Daemons int
+	Logs    int
+	Items   []APIItem
 
-	Volumes    int   `json:"volumes"`
-	LostLeases int   `json:"lost_leases"`
-	EtcdBytes  int64 `json:"etcd_bytes"`
+	Volumes    int
+	LostLeases int
+	EtcdBytes  int64
 }
 
 // APIItem is one kind of call. Its CPU time is that of client, server and etcd together.
 type APIItem struct {
-	Call  string  `json:"call"`
-	Calls int     `json:"calls"`
-	Rate  float64 `json:"calls_per_second"`
-	P50   float64 `json:"p50_seconds"`
-	P99   float64 `json:"p99_seconds"`
-	CPU   float64 `json:"cpu_seconds_per_call"`
+	Call  string
+	Calls int
+	Rate  float64
+	P50   float64
+	P99   float64
+	CPU   float64
 }
 
 // API measures requests to the API of a cluster of simulated daemons. Server and etcd run in
@@ -79,7 +79,10 @@ func API(ctx context.Context, o APIOptions) (*APIResult, error) {
 		return nil, err
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
-	r := &APIResult{Version: o.Host.Version, CPUs: runtime.NumCPU(), Daemons: o.Daemons, Logs: o.Logs, Volumes: o.Volumes}
+	r := &APIResult{
+		Version: release.Version(), CPUs: runtime.NumCPU(), Daemons: o.Daemons, Logs: o.Logs,
+		Volumes: o.Volumes,
+	}
 	b := &apiBench{APIOptions: &o, clients: o.Clients, result: r}
 	return r, b.serve(ctx, dir, b.run)
 }
@@ -139,7 +142,7 @@ func (b *apiBench) serve(ctx context.Context, dir string, do func(context.Contex
 }
 
 func (b *apiBench) run(ctx context.Context) error {
-	b.Host.Note("registering %d daemons and creating %d logs", b.Daemons, b.Logs)
+	log.Printf("registering %d daemons and creating %d logs", b.Daemons, b.Logs)
 	if b.lease = time.Hour; b.Volumes > 0 {
 		b.lease = renewedLease
 		defer wait.Background(ctx, b.keepLeases)()
@@ -246,7 +249,7 @@ func (b *apiBench) register(ctx context.Context, i int) error {
 		Media: openapi.MediaFile, CapacityBytes: capacity, FreeBytes: capacity,
 		Transports: []openapi.Transport{openapi.TransportTCP}, FlushModes: []openapi.FlushMode{openapi.FlushAck},
 		Labels:   map[string]string{"host": daemonID(i), "zone": fmt.Sprint("z", i%3)},
-		Replicas: []openapi.ReplicaSummary{}, Version: b.Host.Version, LeaseTTLSeconds: int64(b.lease.Seconds()),
+		Replicas: []openapi.ReplicaSummary{}, Version: release.Version(), LeaseTTLSeconds: int64(b.lease.Seconds()),
 	})
 	b.registered.Add(1)
 	return answered(rsp, err)

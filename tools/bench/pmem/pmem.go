@@ -1,9 +1,10 @@
-package bench
+package main
 
 import (
 	"context"
 	"errors"
 	"fmt"
+	"log"
 	"os"
 	"path/filepath"
 	"time"
@@ -13,8 +14,6 @@ import (
 
 // PMemOptions are those of PMem.
 type PMemOptions struct {
-	// Host provides the version and the notes.
-	Host Host
 	// Media are pmem, volatile or file.
 	Media []string
 	// Appenders is how many append to one pool on media file at a time, besides one alone.
@@ -74,10 +73,10 @@ func PMem(ctx context.Context, o PMemOptions) (_ *PMemResult, err error) {
 	b := &pmemBench{PMemOptions: &o, result: newPMemResult(&o)}
 	defer func() { err = errors.Join(err, b.close()) }()
 	if b.dir, err = os.MkdirTemp(o.Dir, "graven-bench-"); err != nil {
-		return nil, fmt.Errorf("--dir: %w", err)
+		return nil, fmt.Errorf("-dir: %w", err)
 	}
 	if b.pmemDir, err = os.MkdirTemp(o.PMemDir, "graven-bench-"); err != nil {
-		return nil, fmt.Errorf("--pmem-dir: %w", err)
+		return nil, fmt.Errorf("-pmem-dir: %w", err)
 	}
 	for _, media := range o.Media {
 		if err := b.prepare(media); err != nil {
@@ -99,7 +98,7 @@ func (b *pmemBench) rounds(ctx context.Context) error {
 				return fmt.Errorf("%s: %w", c.item.name(), err)
 			}
 		}
-		b.Host.Note("round %d of %d done", round+1, b.Rounds)
+		log.Printf("round %d of %d done", round+1, b.Rounds)
 	}
 	return nil
 }

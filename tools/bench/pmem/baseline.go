@@ -1,7 +1,6 @@
-package bench
+package main
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -11,7 +10,6 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/gravenio/graven/internal/subprocess"
@@ -54,7 +52,7 @@ func (b *pmemBench) libpmem(what string, size int) baseline {
 		if !b.vouched {
 			cmd.Env = append(os.Environ(), "PMEM_IS_PMEM_FORCE=1") // it would use msync
 		}
-		text, err := output(ctx, cmd)
+		text, err := subprocess.Output(ctx, cmd)
 		if err != nil {
 			return work{}, err
 		}
@@ -74,7 +72,9 @@ func (b *pmemBench) findProgram() (string, error) {
 	}
 	path := filepath.Join(dir, libpmemProgram)
 	if _, err := exec.LookPath(path); err != nil {
-		return "", fmt.Errorf("no %s in %s: run make bench-baseline, which needs libpmem-dev, and name its folder with --baseline", libpmemProgram, dir)
+		return "", fmt.Errorf(
+			"no %s in %s: run make bench-baseline, which needs libpmem-dev, "+
+			"and name its folder with -baseline", libpmemProgram, dir)
 	}
 	return path, nil
 }
@@ -106,7 +106,7 @@ func (b *pmemBench) fio(size, jobs int) baseline {
 		file = appenderRing
 	}
 	out.measure = patiently(func(ctx context.Context, d time.Duration) (work, error) {
-		text, err := output(ctx, exec.Command(path,
+		text, err := subprocess.Output(ctx, exec.Command(path,
 			fmt.Sprintf("--name=fio-%d-%d", size, jobs), "--directory="+b.dir, "--rw=write", "--ioengine=psync", "--fdatasync=1",
 			fmt.Sprintf("--bs=%d", size), fmt.Sprintf("--size=%d", file/int64(size)*int64(size)), fmt.Sprintf("--numjobs=%d", jobs),
 			"--overwrite=1", "--fallocate=none", "--invalidate=0", "--time_based", fmt.Sprintf("--runtime=%dus", d.Microseconds()),
@@ -180,27 +180,4 @@ func parseFio(text []byte) (work, error) {
 	}
 	w := report.Jobs[0].Write
 	return work{ops: w.Ops, bytes: w.Bytes, elapsed: time.Duration(float64(w.Ops) / w.PerSec * float64(time.Second))}, nil
-}
-
-// output runs a program and returns what it wrote; its error says what the program wrote
-// to stderr. When ctx ends, the program gets SIGTERM, so that it can end its own processes.
-func output(ctx context.Context, cmd *exec.Cmd) ([]byte, error) {
-	var out, errs bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &out, &errs
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // Ctrl-C at a terminal reaches this process only
-	cmd.WaitDelay = patience                              // for processes of the program that keep its output open
-	p, err := subprocess.Start(cmd, syscall.SIGTERM)
-	if err != nil {
-		return nil, err
-	}
-	select {
-	case <-p.Done():
-	case <-ctx.Done():
-		subprocess.Stop(patience, p)
-		return nil, context.Cause(ctx)
-	}
-	if err := p.Err(); err != nil {
-		return nil, fmt.Errorf("%s: %w: %s", filepath.Base(cmd.Path), err, strings.TrimSpace(errs.String()))
-	}
-	return out.Bytes(), nil
 }

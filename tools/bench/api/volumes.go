@@ -1,8 +1,9 @@
-package bench
+package main
 
 import (
 	"context"
 	"fmt"
+	"log"
 	"sync"
 	"time"
 
@@ -49,7 +50,7 @@ func (b *apiBench) addVolumes(ctx context.Context) error {
 	if b.Volumes == 0 {
 		return nil
 	}
-	b.Host.Note("creating %d volumes", b.Volumes)
+	log.Printf("creating %d volumes", b.Volumes)
 	if err := b.all(ctx, "report a disk", b.Daemons, b.reportDisk); err != nil {
 		return err
 	}

@@ -1,55 +1,61 @@
-package bench
+package main
 
 import (
 	"fmt"
 	"runtime"
+	"slices"
+
+	"github.com/gravenio/graven/internal/release"
 )
 
 // PMemResult is what PMem has measured.
 type PMemResult struct {
-	Version string      `json:"version"`
-	CPUs    int         `json:"cpus"`
-	Rounds  int         `json:"rounds"`
-	Seconds float64     `json:"seconds_per_measurement"`
-	Ring    int64       `json:"ring_bytes"`
-	Notes   []string    `json:"notes,omitempty"`
-	Items   []*PMemItem `json:"items"`
+	Version string
+	CPUs    int
+	Rounds  int
+	Seconds float64
+	Ring    int64
+	Notes   []string
+	Items   []*PMemItem
 }
 
 // PMemItem has the figures of one case on one medium.
 type PMemItem struct {
-	Media     string `json:"media"`
-	What      string `json:"what"` // append, one log, batch, scan or open
-	Size      int64  `json:"size_bytes"`
-	Appenders int    `json:"appenders"`
+	Media     string
+	What      string // append, one log, batch, scan or open
+	Size      int64
+	Appenders int
 
-	Graven   *PMemFigure `json:"graven,omitempty"`
-	Beside   string      `json:"beside"` // libpmem, fio or crc32c
-	Baseline *PMemFigure `json:"baseline,omitempty"`
-	Missing  string      `json:"missing,omitempty"` // why there is no baseline
-	Ratio    *PMemRatio  `json:"ratio,omitempty"`
-	Scale    float64     `json:"times_one_appender,omitempty"` // records a second over those of one appender
+	Graven   *PMemFigure
+	Beside   string // libpmem, fio or crc32c
+	Baseline *PMemFigure
+	Missing  string // why there is no baseline
+	Ratio    *PMemRatio
+	Scale    float64 // records a second over those of one appender
 
 	figures map[string][]PMemFigure // of each round
 }
 
 // PMemFigure is one measurement, or the median of several.
 type PMemFigure struct {
-	Rate  float64 `json:"ops_per_second"`
-	Time  float64 `json:"seconds_per_op"` // elapsed over operations, of all appenders
-	Bytes float64 `json:"bytes_per_second"`
+	Rate  float64
+	Time  float64 // elapsed over operations, of all appenders
+	Bytes float64
 }
 
 // PMemRatio is graven's figures over the baseline's, each the median over the
 // rounds.
 type PMemRatio struct {
-	Rate  float64 `json:"ops_per_second"`
-	Time  float64 `json:"seconds_per_op"`
-	Bytes float64 `json:"bytes_per_second"`
+	Rate  float64
+	Time  float64
+	Bytes float64
 }
 
 func newPMemResult(o *PMemOptions) *PMemResult {
-	return &PMemResult{Version: o.Host.Version, CPUs: runtime.NumCPU(), Rounds: o.Rounds, Seconds: o.Duration.Seconds(), Ring: o.Ring}
+	return &PMemResult{
+		Version: release.Version(), CPUs: runtime.NumCPU(), Rounds: o.Rounds,
+		Seconds: o.Duration.Seconds(), Ring: o.Ring,
+	}
 }
 
 // name describes the case in errors.
@@ -97,4 +103,13 @@ func (r *PMemResult) scale() {
 			}
 		}
 	}
+}
+
+func median(n int, value func(i int) float64) float64 {
+	values := make([]float64, n)
+	for i := range values {
+		values[i] = value(i)
+	}
+	slices.Sort(values)
+	return (values[(n-1)/2] + values[n/2]) / 2
 }
