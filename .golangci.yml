@@ -1,4 +1,4 @@
-# Rules that an off-the-shelf linter knows. Our own are in internal/test/lint. make fmt-check checks the format.
+# Rules that an off-the-shelf linter knows. Our own are in test/lint. make fmt-check checks the format.
 # tools/lint/go.mod pins the version. Choose one that conda-forge has, or the gate has to build it.
 version: "2"
 
@@ -26,7 +26,7 @@ linters:
 
   settings:
     # Which outside library belongs to whom. Which of our packages may import
-    # which others is the table in internal/test/lint/table.go.
+    # which others is the table in test/lint/table.go.
     depguard:
       rules:
         everywhere:
@@ -44,19 +44,19 @@ linters:
               desc: compare with go-cmp or plain Go and say what was wanted
         etcd:
           list-mode: lax
-          files: ["!**/store/*.go", "!**/store/internal/**", "!**/cmd/graven/**", "!**/internal/hosts/**", "!**/internal/test/controlplane/**", "!**/internal/test/e2e/**", "!**/internal/test/fleet/**", "!**/internal/test/soak/**", "!**/internal/test/testcluster/**", "!**/tools/bench/**", "!$test"]
+          files: ["!**/store/*.go", "!**/store/internal/**", "!**/cmd/graven/**", "!**/cluster/**", "!**/test/controlplane/**", "!**/test/e2e/**", "!**/test/fleet/**", "!**/test/soak/**", "!**/test/testcluster/**", "!**/tools/bench/**", "!$test"]
           deny:
             - pkg: go.etcd.io/etcd
               desc: only store and its internal packages know etcd, cmd/graven embeds it, the hosts' manager runs it, and harnesses look at it
         flags:
           list-mode: lax
-          files: ["!**/cmd/graven/**", "!**/internal/test/e2e/etcd/**"]
+          files: ["!**/cmd/graven/**", "!**/test/e2e/etcd/**"]
           deny:
             - pkg: github.com/spf13
               desc: flags, environment and files are read in cmd/graven and handed on as Options
         http:
           list-mode: lax
-          files: ["!**/server/**", "!**/openapi/**", "!**/cmd/graven/**", "!**/internal/test/e2e/**", "!**/internal/test/life/**", "!**/tools/compat/**"]
+          files: ["!**/server/**", "!**/openapi/**", "!**/cmd/graven/**", "!**/test/e2e/**", "!**/test/life/**", "!**/tools/compat/**"]
           deny:
             - pkg: github.com/go-chi
               desc: routing is server's
@@ -64,16 +64,16 @@ linters:
               desc: validation against the contract is server's
         s3:
           list-mode: lax
-          files: ["!**/volume/objects/**", "!**/internal/test/miniotest/**"]
+          files: ["!**/volume/objects/**", "!**/test/miniotest/**"]
           deny:
             - pkg: github.com/minio
               desc: volume/objects is the only package that knows S3
         mail:
           list-mode: lax
-          files: ["!**/internal/notify/**"]
+          files: ["!**/server/notify/**"]
           deny:
             - pkg: github.com/wneessen/go-mail
-              desc: internal/notify is the only package that knows SMTP
+              desc: server/notify is the only package that knows SMTP
         metrics:
           list-mode: lax
           files: ["!**/server/**", "!**/agent/**", "!**/store/**", "!**/cmd/graven/**"]
@@ -106,7 +106,7 @@ linters:
     staticcheck:
       checks:
         - all
-        # Package comments are internal/test/lint's: it wants them in doc.go.
+        # Package comments are test/lint's: it wants them in doc.go.
         - "-ST1000"
 
   exclusions:

@@ -41,7 +41,7 @@ TEST_RESULTS := $(or $(STAGE_RESULTS),$(TOOLS)/results)
 GRAVEN_RELEASES ?= $(CACHE)/releases
 # For tests that must not be skipped.
 REQUIRE = GRAVEN_REQUIRE=all GRAVEN_RELEASES='$(GRAVEN_RELEASES)'
-# It leaves out a suite whose inputs have passed on this machine: see internal/test/passed.
+# It leaves out a suite whose inputs have passed on this machine: see test/passed.
 PASSED := $(BIN)/passed
 export PASSED_TOOLS := $(LINUX):$(TOOLS)/promtool:$(TOOLS)/minio/bin/minio:$(TOOLS)/vault/bin/vault
 export PASSED_LEFT_OUT := $(TEST_RESULTS)/left-out
@@ -51,7 +51,7 @@ export REDOCLY_SUPPRESS_UPDATE_NOTICE := true
 # Compilers and linters take less time with more memory.
 HASTY := GOGC=400 GOMEMLIMIT=3GiB
 
-E2E := ./internal/test/e2e
+E2E := ./test/e2e
 
 FUZZTIME ?= 3s
 BENCH ?= .
@@ -156,7 +156,7 @@ TEST_FORMAT := pkgname
 
 # Tests wait more than they compute, so more packages run than there are CPUs. The slowest packages begin, so that
 # none of them runs alone at the end.
-SLOWEST := ./store ./volume/manage ./server ./agent ./volume/sim ./volume/mirror ./volume
+SLOWEST := ./store ./volume/manage ./server ./agent ./volume/sim ./volume/copies/mirror ./volume
 SIDE_BY_SIDE = -timeout 20m -p $$(($$(getconf _NPROCESSORS_ONLN) + 2)) -parallel $(PARALLEL)
 
 .PHONY: test
@@ -283,8 +283,8 @@ workflow-lint: ## lint the workflows for GitHub
 # The race detector makes their long tests five to ten times slower, and finds little: they run in one goroutine, start
 # programs, or move much data through code that the short tests and volume/sim run, too.
 # The race detector runs only the short tests of SHORT_RACED.
-SHORT_RACED := volume/manage cmd/graven/internal/hostcmd internal/hosts/manager internal/kube/hostpod volume/serving volume pmemlog
-LONG := internal/test/e2e/... internal/test/life internal/test/lint $(SHORT_RACED) cmd/graven cmd/graven/internal/benchcmd replog/sim store/planner volume/copyset volume/layout
+SHORT_RACED := volume/manage cmd/graven/internal/hostcmd cluster/manager kubernetes/hostpod volume/gateway/serving volume pmemlog
+LONG := test/e2e/... test/life test/lint $(SHORT_RACED) cmd/graven cmd/graven/internal/benchcmd replog/sim store/internal/planner volume/copies/internal/copyset volume/internal/layout
 RACED = $$(go list ./... | grep -vxF "$$(go list $(LONG:%=./%))")
 # By default, the race detector maps new pages for each large allocation, which takes two thirds of the time of some tests.
 RACE := GORACE='clear_shadow_mmap_threshold=1073741824 atexit_sleep_ms=0' GODEBUG=madvdontneed=0
@@ -364,14 +364,14 @@ DISK_FILES := /etc/mke2fs.conf $(addprefix /usr/sbin/,mkfs.ext4 e2fsck resize2fs
 disktest: prereqs build $(LINUX) ## attached volumes and the CSI node in a virtual machine; DISKFLAGS='-kills=25 -whole' for more, -speed to measure; OTHER is a release's program to upgrade from
 	@mkdir -p $(TEST_RESULTS)
 	@VM_LIMIT=1800 VM_FILES='$(DISK_FILES) $(if $(findstring -speed,$(DISKFLAGS)),/usr/bin/fio)' \
-		tools/vm/test $(LINUX) <(echo internal/test/disktest -other=$(notdir $(OTHER)) $(DISKFLAGS)) $(BIN)/graven $(OTHER) | \
+		tools/vm/test $(LINUX) <(echo test/disktest -other=$(notdir $(OTHER)) $(DISKFLAGS)) $(BIN)/graven $(OTHER) | \
 		$(GOTESTSUM) --format standard-verbose --jsonfile $(TEST_RESULTS)/disktest.json --raw-command -- cat
 
 .PHONY: disktest-unless-passed
 disktest-unless-passed: prereqs $(LINUX) $(PASSED)
-	@$(call unless-passed,disktest,-programs ./cmd/graven -tests ./internal/test/disktest)
+	@$(call unless-passed,disktest,-programs ./cmd/graven -tests ./test/disktest)
 
-NVME_TESTS := internal/published/nvmetarget internal/test/nvmetest
+NVME_TESTS := volume/frontend/nvmetarget test/nvmetest
 
 .PHONY: nvmetest
 nvmetest: prereqs build $(LINUX) ## mapped volumes under Linux's initiator, in a virtual machine
@@ -410,7 +410,7 @@ tools: $(LINT) $(REDOCLY) $(TSC) $(LINUX) ## build or fetch the linters, and the
 
 .PHONY: $(PASSED)
 $(PASSED):
-	@go build -o $@ ./internal/test/passed/passed
+	@go build -o $@ ./test/passed/passed
 
 # Building the linter takes minutes, so conda-forge's build of the same version comes first.
 $(LINT): tools/lint/go.mod

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/gravenio/graven"
-	"github.com/gravenio/graven/internal/test/testcluster"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/test/testcluster"
 )
 
 // TestMain runs a cluster in this process, which GRAVEN_API names, so that the examples can run as they are.

@@ -6,10 +6,10 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog"
 	"github.com/gravenio/graven/pmemlog/format"
+	"github.com/gravenio/graven/test/await"
 )
 
 // shut is a medium that takes no zeroes until it is opened.

@@ -9,14 +9,14 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/gravenio/graven/internal/test/await"
-	"github.com/gravenio/graven/internal/test/testseed"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/pmemlog/pmemtest"
 	"github.com/gravenio/graven/rdmaio"
+	"github.com/gravenio/graven/test/await"
+	"github.com/gravenio/graven/test/testseed"
 )
 
 // recorder is a real file that keeps beside it what the last fdatasync that

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/test/await"
 )
 
 func markOf(life, revision int64) openapi.EtcdMark {

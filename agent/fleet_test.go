@@ -10,12 +10,12 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/rdmaio/tcp"
 	"github.com/gravenio/graven/replog"
 	"github.com/gravenio/graven/replog/control"
+	"github.com/gravenio/graven/test/await"
 )
 
 // fleet is a cluster of agents by daemon ID.

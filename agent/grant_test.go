@@ -5,10 +5,10 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/gravenio/graven/grant"
-	"github.com/gravenio/graven/internal/test/await"
+	"github.com/gravenio/graven/internal/auth/grant"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/rdmaio"
+	"github.com/gravenio/graven/test/await"
 )
 
 // startReplacement returns the learner of a log of one replica.

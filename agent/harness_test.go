@@ -23,12 +23,12 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/gravenio/graven/internal/test/await"
-	"github.com/gravenio/graven/internal/test/controlplane"
-	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog"
 	"github.com/gravenio/graven/store"
+	"github.com/gravenio/graven/test/await"
+	"github.com/gravenio/graven/test/controlplane"
+	"github.com/gravenio/graven/test/disk"
 )
 
 const (

@@ -7,10 +7,10 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/gravenio/graven/grant"
-	"github.com/gravenio/graven/internal/promise"
+	"github.com/gravenio/graven/internal/auth/grant"
 	"github.com/gravenio/graven/pmemlog"
 	"github.com/gravenio/graven/rdmaio"
+	"github.com/gravenio/graven/replog/promise"
 )
 
 // makeable are the states in which a replica may be made at a Hello: it has

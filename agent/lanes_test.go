@@ -8,8 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gravenio/graven/internal/test/await"
-	"github.com/gravenio/graven/internal/test/softcard"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/rdmaio"
@@ -17,6 +15,8 @@ import (
 	"github.com/gravenio/graven/rdmaio/verbs"
 	"github.com/gravenio/graven/replog"
 	"github.com/gravenio/graven/replog/control"
+	"github.com/gravenio/graven/test/await"
+	"github.com/gravenio/graven/test/softcard"
 )
 
 // by returns how a writer of these tests reaches daemons by the same cards.

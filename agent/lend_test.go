@@ -7,10 +7,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/pmemlog"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/rdmaio"
+	"github.com/gravenio/graven/test/await"
 )
 
 // served is a session with a replica of an agent's pool, in a term of its own.

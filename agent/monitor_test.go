@@ -12,10 +12,10 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/gravenio/graven/internal/test/await"
-	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog"
+	"github.com/gravenio/graven/test/await"
+	"github.com/gravenio/graven/test/disk"
 )
 
 // hanging is a medium of which some accesses wait until they are let go on.

@@ -19,7 +19,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/gravenio/graven/apiclient"
-	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/auth/identity"
 	"github.com/gravenio/graven/internal/labels"
 	"github.com/gravenio/graven/pmemlog"
 	"github.com/gravenio/graven/rdmaio/tcp"

@@ -4,9 +4,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/gravenio/graven/internal/promise"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/rdmaio"
+	"github.com/gravenio/graven/replog/promise"
 )
 
 // promises are those of one replica; see package promise.

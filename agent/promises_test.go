@@ -5,11 +5,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/internal/promise"
-	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/rdmaio"
+	"github.com/gravenio/graven/replog/promise"
+	"github.com/gravenio/graven/test/await"
 )
 
 // promised is an agent with a writer that has asked for a promise.

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"github.com/gravenio/graven/internal/test/softcard"
 	"github.com/gravenio/graven/rdmaio/card"
+	"github.com/gravenio/graven/test/softcard"
 )
 
 // sysWith is a /sys/class with one device that has these GIDs, each with its type.

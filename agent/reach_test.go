@@ -8,9 +8,9 @@ import (
 	"net"
 	"testing"
 
-	"github.com/gravenio/graven/internal/test/await"
-	"github.com/gravenio/graven/internal/test/faultproxy"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/test/await"
+	"github.com/gravenio/graven/test/faultproxy"
 )
 
 // An address is tried before anybody is told of it, and again until the daemon answers

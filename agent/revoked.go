@@ -3,7 +3,7 @@ package agent
 import (
 	"net/http"
 
-	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/auth/identity"
 )
 
 // checkHolder returns an error if the certificate for which a grant was issued is revoked.

@@ -9,12 +9,12 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/gravenio/graven/grant"
-	"github.com/gravenio/graven/identity"
-	"github.com/gravenio/graven/internal/test/await"
+	"github.com/gravenio/graven/internal/auth/grant"
+	"github.com/gravenio/graven/internal/auth/identity"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/rdmaio"
 	"github.com/gravenio/graven/rdmaio/tcp"
+	"github.com/gravenio/graven/test/await"
 )
 
 func TestRevokedCertificateLosesItsGrantAndTheMetrics(t *testing.T) {

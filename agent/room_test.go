@@ -12,9 +12,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog"
+	"github.com/gravenio/graven/test/await"
 )
 
 // copying is a file on a file system that copies on write: without room it refuses to

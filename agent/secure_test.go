@@ -11,14 +11,14 @@ import (
 
 	dto "github.com/prometheus/client_model/go"
 
-	"github.com/gravenio/graven/grant"
-	"github.com/gravenio/graven/identity"
-	"github.com/gravenio/graven/internal/test/await"
+	"github.com/gravenio/graven/internal/auth/grant"
+	"github.com/gravenio/graven/internal/auth/identity"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/rdmaio"
 	"github.com/gravenio/graven/rdmaio/tcp"
 	"github.com/gravenio/graven/replog"
+	"github.com/gravenio/graven/test/await"
 )
 
 // authority gives the agents of a test their certificates.

@@ -14,12 +14,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/grant"
-	"github.com/gravenio/graven/internal/test/await"
+	"github.com/gravenio/graven/internal/auth/grant"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/rdmaio"
+	"github.com/gravenio/graven/test/await"
 )
 
 // A writer goes on and reconnects while the control plane is away, even to an

@@ -16,10 +16,10 @@ import (
 	"github.com/google/uuid"
 	"golang.org/x/sys/unix"
 
-	"github.com/gravenio/graven/grant"
-	"github.com/gravenio/graven/identity"
-	"github.com/gravenio/graven/internal/test/await"
+	"github.com/gravenio/graven/internal/auth/grant"
+	"github.com/gravenio/graven/internal/auth/identity"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/test/await"
 	"github.com/gravenio/graven/volume/copies"
 )
 

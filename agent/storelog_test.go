@@ -6,10 +6,10 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/replog"
+	"github.com/gravenio/graven/test/await"
 	"github.com/gravenio/graven/volume/copies"
 )
 

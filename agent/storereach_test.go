@@ -8,8 +8,8 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/gravenio/graven/internal/test/faultproxy"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/test/faultproxy"
 	"github.com/gravenio/graven/volume/copies"
 )
 

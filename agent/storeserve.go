@@ -8,7 +8,7 @@ import (
 	"net"
 	"net/http"
 
-	"github.com/gravenio/graven/grant"
+	"github.com/gravenio/graven/internal/auth/grant"
 	"github.com/gravenio/graven/internal/network/httplog"
 	"github.com/gravenio/graven/rdmaio/tcp"
 )

@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/internal/test/await"
-	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/rdmaio"
+	"github.com/gravenio/graven/test/await"
+	"github.com/gravenio/graven/test/disk"
 )
 
 // startThin starts an agent whose thin pool has room for two open logs.

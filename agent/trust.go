@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/gravenio/graven/grant"
+	"github.com/gravenio/graven/internal/auth/grant"
 	"github.com/gravenio/graven/openapi"
 )
 

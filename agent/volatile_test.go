@@ -7,10 +7,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gravenio/graven/internal/test/await"
-	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog"
+	"github.com/gravenio/graven/test/await"
+	"github.com/gravenio/graven/test/disk"
 )
 
 // A pool that was made on tmpfs as a file, or as persistent memory, serves on, and is

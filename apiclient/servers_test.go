@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gravenio/graven/internal/test/testport"
+	"github.com/gravenio/graven/test/testport"
 )
 
 // naming is a server that answers with its name, and names other servers.

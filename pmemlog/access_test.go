@@ -11,9 +11,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/pmemlog"
 	"github.com/gravenio/graven/pmemlog/pmemtest"
+	"github.com/gravenio/graven/test/disk"
 )
 
 // TestPathsThatCannotBeUsed checks the errors for paths that hold no pool, or where none

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/pmemlog"
+	"github.com/gravenio/graven/test/disk"
 )
 
 // Memory is found under any layers, and a declared durability doesn't make it persistent.

@@ -3,8 +3,8 @@ package pmemlog
 import (
 	"testing"
 
-	"github.com/gravenio/graven/internal/test/golden"
 	"github.com/gravenio/graven/pmemlog/format"
+	"github.com/gravenio/graven/test/golden"
 )
 
 func goldenID(first byte) format.ID {

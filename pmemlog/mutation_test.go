@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gravenio/graven/internal/test/mutate"
+	"github.com/gravenio/graven/test/mutate"
 )
 
 // mutationTries is how many random losses are tried at each boundary. A missing call must

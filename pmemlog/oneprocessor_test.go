@@ -9,9 +9,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/gravenio/graven/internal/files/aio/aiotest"
-	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/pmemlog"
 	"github.com/gravenio/graven/pmemlog/format"
+	"github.com/gravenio/graven/test/disk"
 )
 
 // withOneProcessor has files synced by AIO. Its test must not be parallel.

@@ -9,10 +9,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/pmemlog"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/pmemlog/pmemtest"
+	"github.com/gravenio/graven/test/disk"
 )
 
 // declared are the ways to have a mapping persistent on any file system.

@@ -8,9 +8,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/pmemlog"
 	"github.com/gravenio/graven/pmemlog/pmemtest"
+	"github.com/gravenio/graven/test/disk"
 )
 
 // A file system that has shut down fails each write with the error of a bad sector. That

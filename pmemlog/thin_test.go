@@ -9,10 +9,10 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/pmemlog"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/pmemlog/pmemtest"
+	"github.com/gravenio/graven/test/disk"
 )
 
 func newThinReplica(t *testing.T) (*pmemtest.Medium, *pmemlog.Pool, *pmemlog.Replica) {

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/gravenio/graven/internal/test/golden"
 	"github.com/gravenio/graven/pmemlog"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/pmemlog/pmemtest"
+	"github.com/gravenio/graven/test/golden"
 )
 
 // newerRecord returns a pool with a replica whose last record, at LSN 256, is flushed and

@@ -2,7 +2,7 @@
 // a replica on a daemon: Write and Flush, Read, and a few small requests. Two packages provide
 // them. rdmaio/tcp always works. rdmaio/verbs adds a lane: an RDMA queue pair by which the
 // client's network card writes records into the replica's ring. This page holds for both, and
-// rdmaio/rdmaiotest tests it.
+// rdmaio/internal/rdmaiotest tests it.
 //
 // # What it promises
 //

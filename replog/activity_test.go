@@ -4,7 +4,7 @@ import (
 	"context"
 	"testing"
 
-	"github.com/gravenio/graven/internal/test/await"
+	"github.com/gravenio/graven/test/await"
 )
 
 func (c *cluster) reported() (all Activity) {

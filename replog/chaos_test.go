@@ -9,10 +9,10 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/gravenio/graven/internal/test/await"
-	"github.com/gravenio/graven/internal/test/testseed"
 	"github.com/gravenio/graven/pmemlog"
 	"github.com/gravenio/graven/pmemlog/format"
+	"github.com/gravenio/graven/test/await"
+	"github.com/gravenio/graven/test/testseed"
 )
 
 // TestEverythingAtOnce restarts daemons, cuts and holds connections and takes the log over,

@@ -14,11 +14,11 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/gravenio/graven/internal/test/await"
-	"github.com/gravenio/graven/internal/test/faultproxy"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/rdmaio"
 	"github.com/gravenio/graven/replog/core"
+	"github.com/gravenio/graven/test/await"
+	"github.com/gravenio/graven/test/faultproxy"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/pmemlog/format"
+	"github.com/gravenio/graven/test/await"
 )
 
 // says waits until the writer has reported exactly these replicas as copies to the control

@@ -10,11 +10,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/internal/test/testport"
 	"github.com/gravenio/graven/pmemlog"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/rdmaio"
 	"github.com/gravenio/graven/rdmaio/tcp"
+	"github.com/gravenio/graven/test/testport"
 )
 
 // daemon is what a writer sees of an agent: a pool behind a TCP listener. It can be stopped and

@@ -9,9 +9,9 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/replog/core"
+	"github.com/gravenio/graven/test/await"
 )
 
 // TestOneDaemonDies: appends go on, and when the daemon returns, at another address, its

@@ -6,8 +6,8 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/pmemlog/format"
+	"github.com/gravenio/graven/test/await"
 )
 
 // A follower sees each committed record once, in order, through writers and laps of the ring.

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gravenio/graven/internal/test/await"
+	"github.com/gravenio/graven/test/await"
 )
 
 // TestAnotherDaemonAtTheAddress: a daemon's address can be given to another process. Its answers

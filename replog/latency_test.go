@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/internal/test/testseed"
 	"github.com/gravenio/graven/pmemlog/format"
+	"github.com/gravenio/graven/test/testseed"
 )
 
 // Every duration is in the bucket between its bounds, and quantiles are at most a quarter too high.

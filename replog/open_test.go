@@ -11,10 +11,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/rdmaio"
 	"github.com/gravenio/graven/replog/core"
+	"github.com/gravenio/graven/test/await"
 )
 
 // openInVain returns the error of an open whose deadline passes once the open is stuck.

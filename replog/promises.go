@@ -3,8 +3,8 @@ package replog
 import (
 	"time"
 
-	"github.com/gravenio/graven/internal/promise"
 	"github.com/gravenio/graven/replog/core"
+	"github.com/gravenio/graven/replog/promise"
 )
 
 // promises is what a peer knows of the promises in its present session; see package promise. The writer's lock guards

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/internal/promise"
-	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/rdmaio"
+	"github.com/gravenio/graven/replog/promise"
+	"github.com/gravenio/graven/test/await"
 )
 
 // promising makes all daemons of a writer promise an hour, and counts its questions.

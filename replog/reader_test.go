@@ -9,9 +9,9 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/pmemlog"
 	"github.com/gravenio/graven/pmemlog/format"
+	"github.com/gravenio/graven/test/await"
 )
 
 // TestReadProvenBesideAWriter: a reader sees a prefix of what is appended, and the writer is

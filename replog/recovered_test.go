@@ -6,9 +6,9 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/replog/core"
+	"github.com/gravenio/graven/test/await"
 )
 
 // dies ends a writer like a kill would: without a call to the control plane.

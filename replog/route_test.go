@@ -8,9 +8,9 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/rdmaio"
+	"github.com/gravenio/graven/test/await"
 )
 
 // laneless is a session of a dialer that requires RDMA, with a replica that has none.

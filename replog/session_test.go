@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/rdmaio"
 	"github.com/gravenio/graven/replog/core"
+	"github.com/gravenio/graven/test/await"
 )
 
 // wrapped dials as the tests do and wraps the sessions with one daemon.

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/replog/core"
+	"github.com/gravenio/graven/test/await"
 )
 
 // behind is a control plane whose renewals are answered by a server that does not know the

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/pmemlog/format"
+	"github.com/gravenio/graven/test/await"
 )
 
 func TestAppendAndReadBack(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 	"github.com/getkin/kin-openapi/openapi3"
 	"github.com/go-chi/httprate"
 
-	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/auth/identity"
 	"github.com/gravenio/graven/store"
 )
 

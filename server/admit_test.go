@@ -16,10 +16,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/identity"
-	"github.com/gravenio/graven/internal/test/await"
+	"github.com/gravenio/graven/internal/auth/identity"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/server"
+	"github.com/gravenio/graven/test/await"
 )
 
 // passport is an authority, a file of tokens, and the server's identity.

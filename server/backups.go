@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"io"
 
-	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/auth/identity"
 	"github.com/gravenio/graven/internal/network/transfer"
 	"github.com/gravenio/graven/internal/volumes/spec"
 	"github.com/gravenio/graven/openapi"

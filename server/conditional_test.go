@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/internal/network/transfer"
-	"github.com/gravenio/graven/internal/test/controlplane"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/server"
+	"github.com/gravenio/graven/test/controlplane"
 )
 
 const (

@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/gravenio/graven/identity"
-	"github.com/gravenio/graven/internal/revocation"
+	"github.com/gravenio/graven/internal/auth/identity"
+	"github.com/gravenio/graven/internal/auth/revocation"
 )
 
 // A connection keeps the client's certificate from its handshake, however often the client's files

@@ -8,7 +8,7 @@ import (
 	"github.com/getkin/kin-openapi/routers"
 	"github.com/getkin/kin-openapi/routers/legacy"
 
-	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/auth/identity"
 	"github.com/gravenio/graven/openapi"
 )
 

@@ -11,12 +11,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/identity"
-	"github.com/gravenio/graven/internal/test/await"
-	"github.com/gravenio/graven/internal/test/controlplane"
+	"github.com/gravenio/graven/internal/auth/identity"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/server"
 	"github.com/gravenio/graven/store"
+	"github.com/gravenio/graven/test/await"
+	"github.com/gravenio/graven/test/controlplane"
 )
 
 // A server that can't read its tokens can't know which are revoked. They then only show the alarm.

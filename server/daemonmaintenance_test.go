@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/internal/hostreport"
-	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/test/await"
 )
 
 func TestDaemonMaintenance(t *testing.T) {

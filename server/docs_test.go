@@ -7,8 +7,8 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/getkin/kin-openapi/openapi3"
 
-	"github.com/gravenio/graven/internal/test/browser"
 	"github.com/gravenio/graven/server"
+	"github.com/gravenio/graven/test/browser"
 )
 
 func TestContractAsJSON(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/auth/identity"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/server"
 )

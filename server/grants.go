@@ -3,7 +3,7 @@ package server
 import (
 	"context"
 
-	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/auth/identity"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/server/internal/api"
 	"github.com/gravenio/graven/store"

@@ -18,10 +18,10 @@ import (
 	"github.com/getkin/kin-openapi/openapi3filter"
 	"github.com/getkin/kin-openapi/routers"
 	"github.com/getkin/kin-openapi/routers/legacy"
-	"github.com/gravenio/graven/internal/test/controlplane"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/server"
 	"github.com/gravenio/graven/store"
+	"github.com/gravenio/graven/test/controlplane"
 	"go.uber.org/goleak"
 )
 

@@ -5,8 +5,8 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/auth/identity"
 	"github.com/gravenio/graven/store"
 )
 

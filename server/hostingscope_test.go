@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"testing"
 
-	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/auth/identity"
 	"github.com/gravenio/graven/openapi"
 )
 

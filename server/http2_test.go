@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/auth/identity"
 	"github.com/gravenio/graven/server"
 )
 

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/auth/identity"
 	"github.com/gravenio/graven/internal/volumes/jobkind"
 	"github.com/gravenio/graven/internal/volumes/successor"
 	"github.com/gravenio/graven/openapi"

@@ -8,7 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/gravenio/graven/internal/published/roster"
+	"github.com/gravenio/graven/internal/volumes/roster"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/store"
 )

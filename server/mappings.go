@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"context"
 
-	"github.com/gravenio/graven/internal/published/roster"
+	"github.com/gravenio/graven/internal/volumes/roster"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/server/internal/api"
 	"github.com/gravenio/graven/store"

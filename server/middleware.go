@@ -14,7 +14,7 @@ import (
 	"github.com/getkin/kin-openapi/openapi3"
 	"github.com/getkin/kin-openapi/routers"
 	"github.com/go-chi/chi/v5/middleware"
-	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/auth/identity"
 
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/store"

@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/server"
+	"github.com/gravenio/graven/test/await"
 )
 
 func TestLoopbackOnly(t *testing.T) {

@@ -14,10 +14,10 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/internal/fault"
-	"github.com/gravenio/graven/internal/notify"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/server/internal/api"
+	"github.com/gravenio/graven/server/notify"
 	"github.com/gravenio/graven/store"
 )
 

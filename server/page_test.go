@@ -9,9 +9,9 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/google/uuid"
 
-	"github.com/gravenio/graven/internal/test/browser"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/server"
+	"github.com/gravenio/graven/test/browser"
 )
 
 // page opens a page of the dashboard.

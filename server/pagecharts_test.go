@@ -6,7 +6,7 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 
-	"github.com/gravenio/graven/internal/test/browser"
+	"github.com/gravenio/graven/test/browser"
 )
 
 // The page redraws its charts with each event, and at least every ten seconds.

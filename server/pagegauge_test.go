@@ -7,9 +7,9 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"github.com/gravenio/graven/internal/test/browser"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/store"
+	"github.com/gravenio/graven/test/browser"
 )
 
 func TestPageGaugeHasTheClustersThresholds(t *testing.T) {

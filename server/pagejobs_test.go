@@ -12,9 +12,9 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/google/uuid"
 
-	"github.com/gravenio/graven/internal/test/browser"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/server"
+	"github.com/gravenio/graven/test/browser"
 )
 
 // repeat posts a report every second until it is stopped, so that a claim outlasts a slow browser.

@@ -12,10 +12,10 @@ import (
 	"github.com/chromedp/chromedp"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/gravenio/graven/internal/test/await"
-	"github.com/gravenio/graven/internal/test/browser"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/store"
+	"github.com/gravenio/graven/test/await"
+	"github.com/gravenio/graven/test/browser"
 )
 
 // populate registers the daemons d000 and so on, and creates the logs l00000 and so on, each on three neighbours.

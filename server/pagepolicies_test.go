@@ -6,8 +6,8 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"github.com/gravenio/graven/internal/test/browser"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/test/browser"
 )
 
 func TestPageOfPolicies(t *testing.T) {

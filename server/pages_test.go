@@ -12,9 +12,9 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"github.com/gravenio/graven/identity"
-	"github.com/gravenio/graven/internal/test/browser"
+	"github.com/gravenio/graven/internal/auth/identity"
 	"github.com/gravenio/graven/server"
+	"github.com/gravenio/graven/test/browser"
 )
 
 // links are the addresses that the page names, as the browser understands them.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"github.com/gravenio/graven/internal/test/browser"
+	"github.com/gravenio/graven/test/browser"
 )
 
 var pageSpeed = flag.Bool("pagespeed", false, "measure the dashboard with 500 daemons and 10,000 logs, and 4,000 volumes")

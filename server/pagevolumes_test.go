@@ -11,9 +11,9 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 
-	"github.com/gravenio/graven/internal/test/browser"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/store"
+	"github.com/gravenio/graven/test/browser"
 )
 
 // volumesBegin waits until the page's first volumes have these names.

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gravenio/graven/identity"
-	"github.com/gravenio/graven/internal/volumes/masterkey"
+	"github.com/gravenio/graven/internal/auth/identity"
+	"github.com/gravenio/graven/internal/auth/masterkey"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/store"
 	"github.com/gravenio/graven/store/placement"

@@ -5,9 +5,9 @@ import (
 	"context"
 	"time"
 
-	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/apicall"
-	"github.com/gravenio/graven/internal/published/roster"
+	"github.com/gravenio/graven/internal/auth/identity"
+	"github.com/gravenio/graven/internal/volumes/roster"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/server/internal/api"
 	"github.com/gravenio/graven/store"

@@ -6,7 +6,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/auth/identity"
 	"github.com/gravenio/graven/internal/volumes/recovery"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/server/internal/api"

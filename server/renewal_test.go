@@ -10,12 +10,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/identity"
-	"github.com/gravenio/graven/internal/test/await"
-	"github.com/gravenio/graven/internal/test/controlplane"
+	"github.com/gravenio/graven/internal/auth/identity"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/server"
 	"github.com/gravenio/graven/store"
+	"github.com/gravenio/graven/test/await"
+	"github.com/gravenio/graven/test/controlplane"
 )
 
 // keeping is the cluster for a client that keeps its connection, and reads its files only for a new connection.

@@ -8,9 +8,9 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/store"
+	"github.com/gravenio/graven/test/await"
 )
 
 // A restored etcd uses its revisions again. What a client holds of the lost future is not

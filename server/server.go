@@ -11,10 +11,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/auth/identity"
 	"github.com/gravenio/graven/internal/network/httplog"
 	"github.com/gravenio/graven/internal/network/localuser"
-	"github.com/gravenio/graven/internal/notify"
+	"github.com/gravenio/graven/server/notify"
 	"github.com/gravenio/graven/store"
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/net/netutil"

@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/internal/test/testseed"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/store"
+	"github.com/gravenio/graven/test/testseed"
 )
 
 // The incrementally updated snapshot equals one computed from scratch after random changes

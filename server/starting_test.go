@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"testing"
 
-	"github.com/gravenio/graven/internal/test/controlplane"
+	"github.com/gravenio/graven/test/controlplane"
 )
 
 // A server that has not read the cluster's state yet denies nothing: programs that reconcile would create or delete then.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/auth/identity"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/server/internal/api"
 	"github.com/gravenio/graven/store"

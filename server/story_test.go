@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/store"
+	"github.com/gravenio/graven/test/await"
 )
 
 // follow opens the event stream behind a revision.

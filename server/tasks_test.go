@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/test/await"
 )
 
 // awaitTask polls until the operator is in this state: the leader decides when.

@@ -16,12 +16,12 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/auth/identity"
 	"github.com/gravenio/graven/internal/network/transfer"
-	"github.com/gravenio/graven/internal/test/controlplane"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/server"
+	"github.com/gravenio/graven/test/controlplane"
 )
 
 const contentOfV1 = "/v1/volumes/v1/content"

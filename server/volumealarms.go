@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gravenio/graven/internal/published/roster"
 	"github.com/gravenio/graven/internal/volumes/damagetext"
+	"github.com/gravenio/graven/internal/volumes/roster"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/store"
 )

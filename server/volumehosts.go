@@ -4,10 +4,10 @@ import (
 	"context"
 	"time"
 
+	"github.com/gravenio/graven/internal/volumes/hostlist"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/server/internal/api"
 	"github.com/gravenio/graven/store"
-	"github.com/gravenio/graven/volume/hostlist"
 )
 
 const (

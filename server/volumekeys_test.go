@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gravenio/graven/internal/volumes/masterkey"
+	"github.com/gravenio/graven/internal/auth/masterkey"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/store"
 )

@@ -10,11 +10,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/apicall"
-	"github.com/gravenio/graven/internal/test/controlplane"
+	"github.com/gravenio/graven/internal/auth/identity"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/server"
+	"github.com/gravenio/graven/test/controlplane"
 )
 
 // servedVolume creates a volume and opens it as its gateway does.

@@ -9,9 +9,9 @@ import (
 
 	"github.com/gravenio/graven/store/internal/balance"
 	"github.com/gravenio/graven/store/internal/copies"
+	"github.com/gravenio/graven/store/internal/planner"
 	"github.com/gravenio/graven/store/internal/txn"
 	"github.com/gravenio/graven/store/internal/view"
-	"github.com/gravenio/graven/store/planner"
 )
 
 // DefaultImbalancePercent is the default of the limit MaxImbalancePercent.

@@ -3,7 +3,7 @@ package store
 import (
 	"testing"
 
-	"github.com/gravenio/graven/store/planner"
+	"github.com/gravenio/graven/store/internal/planner"
 )
 
 func BenchmarkThousandDisks(b *testing.B) {

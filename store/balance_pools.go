@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/gravenio/graven/store/internal/balance"
+	"github.com/gravenio/graven/store/internal/planner"
 	"github.com/gravenio/graven/store/internal/view"
-	"github.com/gravenio/graven/store/planner"
 )
 
 // poolClass groups the pools between which replicas are balanced, so that no log moves to a slower medium or transport.

@@ -5,9 +5,9 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/store/internal/copies"
+	"github.com/gravenio/graven/store/internal/planner"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/view"
-	"github.com/gravenio/graven/store/planner"
 )
 
 // addHost adds a daemon with a pool of 1 GiB and an empty disk.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/store/internal/copies"
-	"github.com/gravenio/graven/store/planner"
+	"github.com/gravenio/graven/store/internal/planner"
 )
 
 func (f *fillingDisks) move(v *Volume, from, to int) *Operator {

@@ -8,8 +8,8 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/test/await"
 )
 
 func TestHeartbeatRenewsWithoutAWrite(t *testing.T) {

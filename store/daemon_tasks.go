@@ -7,11 +7,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/gravenio/graven/store/internal/planner"
 	"github.com/gravenio/graven/store/internal/records"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
 	"github.com/gravenio/graven/store/internal/view"
-	"github.com/gravenio/graven/store/planner"
 )
 
 // Limits on the tasks in one heartbeat's answer, in the order of the replicas' IDs. The others

@@ -10,10 +10,10 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/store/internal/records"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
+	"github.com/gravenio/graven/test/await"
 )
 
 func TestDownSinceOutlivesTheServer(t *testing.T) {

@@ -10,10 +10,10 @@ import (
 	"github.com/google/uuid"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/store/internal/copies"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
+	"github.com/gravenio/graven/test/await"
 )
 
 // crowdedDisks returns a server with an etcd of its own, and the reports of disks with so many copies each.

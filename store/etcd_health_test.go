@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	caller "github.com/gravenio/graven/identity"
-	"github.com/gravenio/graven/internal/test/await"
+	caller "github.com/gravenio/graven/internal/auth/identity"
+	"github.com/gravenio/graven/test/await"
 )
 
 func TestFullEtcdIsAWarning(t *testing.T) {

@@ -13,8 +13,8 @@ import (
 	"go.etcd.io/etcd/server/v3/embed"
 	"google.golang.org/grpc"
 
-	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/test/await"
 )
 
 // followedLease counts the streams of a lease client that follows the leader, and its checks of the leader.

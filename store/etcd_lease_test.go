@@ -12,9 +12,9 @@ import (
 	"go.etcd.io/etcd/server/v3/embed"
 	"google.golang.org/grpc"
 
-	"github.com/gravenio/graven/internal/test/await"
-	"github.com/gravenio/graven/internal/test/testport"
 	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/test/await"
+	"github.com/gravenio/graven/test/testport"
 )
 
 // countingLease counts keep-alive streams.

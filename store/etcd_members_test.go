@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/internal/test/await"
+	"github.com/gravenio/graven/test/await"
 )
 
 // storeOn runs a store that knows only these endpoints of etcd.

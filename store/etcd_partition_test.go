@@ -16,8 +16,8 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 
-	"github.com/gravenio/graven/internal/test/await"
-	"github.com/gravenio/graven/internal/test/faultproxy"
+	"github.com/gravenio/graven/test/await"
+	"github.com/gravenio/graven/test/faultproxy"
 )
 
 // behindProxies are three members that a store reaches through a proxy each.

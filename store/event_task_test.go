@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gravenio/graven/store/planner"
+	"github.com/gravenio/graven/store/internal/planner"
 )
 
 // following is a subscription of a planned cluster, of which one kind of events is

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/internal/test/await"
+	"github.com/gravenio/graven/store/internal/planner"
 	"github.com/gravenio/graven/store/internal/schema"
-	"github.com/gravenio/graven/store/planner"
+	"github.com/gravenio/graven/test/await"
 )
 
 // next returns the next event that is about one of the IDs.

@@ -10,11 +10,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/grant"
-	"github.com/gravenio/graven/internal/test/await"
+	"github.com/gravenio/graven/internal/auth/grant"
 	"github.com/gravenio/graven/store/internal/rollback"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/view"
+	"github.com/gravenio/graven/test/await"
 )
 
 const someKey = "00112233445566778899aabbccddeeff00112233445566778899aabbccddeeff"

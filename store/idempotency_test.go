@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	caller "github.com/gravenio/graven/identity"
+	caller "github.com/gravenio/graven/internal/auth/identity"
 	"github.com/gravenio/graven/store/internal/schema"
 )
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/gravenio/graven/internal/test/mutate"
+	"github.com/gravenio/graven/test/mutate"
 )
 
 // jobMutations lists the rules of jobs and flattens. The races remove the comparisons that guard them.

@@ -11,13 +11,13 @@ import (
 
 	"github.com/google/uuid"
 
-	caller "github.com/gravenio/graven/identity"
-	"github.com/gravenio/graven/internal/test/await"
+	caller "github.com/gravenio/graven/internal/auth/identity"
 	"github.com/gravenio/graven/internal/volumes/imported"
 	"github.com/gravenio/graven/store/internal/jobs"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
 	"github.com/gravenio/graven/store/internal/view"
+	"github.com/gravenio/graven/test/await"
 )
 
 // jobStore runs a store on an etcd of its own, because exclusive jobs rewrite the cluster's record.

@@ -11,10 +11,10 @@ import (
 
 	"github.com/google/uuid"
 
-	caller "github.com/gravenio/graven/identity"
-	"github.com/gravenio/graven/internal/test/await"
+	caller "github.com/gravenio/graven/internal/auth/identity"
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/test/await"
 )
 
 // journalUntil waits until the view's journal is as wanted.

@@ -11,11 +11,11 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/gravenio/graven/internal/test/await"
-	"github.com/gravenio/graven/internal/test/testseed"
 	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
+	"github.com/gravenio/graven/test/await"
+	"github.com/gravenio/graven/test/testseed"
 )
 
 func reserved(t *testing.T, s *Store, id string) int64 {

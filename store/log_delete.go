@@ -5,11 +5,11 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/gravenio/graven/store/internal/planner"
 	"github.com/gravenio/graven/store/internal/records"
 	"github.com/gravenio/graven/store/internal/restores"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
-	"github.com/gravenio/graven/store/planner"
 )
 
 // DeleteLog deletes a log and its name. Its replicas are condemned: their bytes stay reserved until

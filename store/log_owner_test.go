@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	caller "github.com/gravenio/graven/identity"
+	caller "github.com/gravenio/graven/internal/auth/identity"
 )
 
 // TestLogChangesHands: only the owner and admins give a log away. The new owner and groups have all rights, the former ones none.

@@ -12,13 +12,13 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/gravenio/graven/grant"
-	"github.com/gravenio/graven/internal/test/testseed"
+	"github.com/gravenio/graven/internal/auth/grant"
 	"github.com/gravenio/graven/store/internal/records"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
 	"github.com/gravenio/graven/store/internal/view"
 	"github.com/gravenio/graven/store/placement"
+	"github.com/gravenio/graven/test/testseed"
 )
 
 // patient is a log on three daemons of its own, with spare ones that its rules

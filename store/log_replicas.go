@@ -5,11 +5,11 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/gravenio/graven/store/internal/planner"
 	"github.com/gravenio/graven/store/internal/records"
 	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
-	"github.com/gravenio/graven/store/planner"
 )
 
 // SetReplicas changes a log's replicas on behalf of its writer, and checks the writer's epoch,

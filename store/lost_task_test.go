@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gravenio/graven/store/internal/planner"
 	"github.com/gravenio/graven/store/internal/rollback"
 	"github.com/gravenio/graven/store/internal/schema"
-	"github.com/gravenio/graven/store/planner"
 )
 
 // attemptsOf is how often an operator was begun.

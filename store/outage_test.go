@@ -12,9 +12,9 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/store/history"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/test/await"
 )
 
 func tellingsOfOutages() (all []telling) {

@@ -11,12 +11,12 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/gravenio/graven/internal/test/await"
-	"github.com/gravenio/graven/internal/test/mutate"
 	"github.com/gravenio/graven/internal/volumes/imported"
 	"github.com/gravenio/graven/internal/volumes/schedule"
 	"github.com/gravenio/graven/store/internal/protection"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/test/await"
+	"github.com/gravenio/graven/test/mutate"
 )
 
 // nights is a cluster in which the test is the leader's clock, the gateways and the agent.

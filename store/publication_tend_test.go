@@ -8,11 +8,11 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/gravenio/graven/internal/published/roster"
-	"github.com/gravenio/graven/internal/test/await"
+	"github.com/gravenio/graven/internal/volumes/roster"
 	"github.com/gravenio/graven/store/internal/publications"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
+	"github.com/gravenio/graven/test/await"
 )
 
 func TestComplaintCountsOnlyForThePresentGateway(t *testing.T) {

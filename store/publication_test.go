@@ -10,13 +10,13 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/gravenio/graven/internal/published/roster"
-	"github.com/gravenio/graven/internal/test/await"
+	"github.com/gravenio/graven/internal/volumes/roster"
 	"github.com/gravenio/graven/store/internal/publications"
 	"github.com/gravenio/graven/store/internal/records"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
 	"github.com/gravenio/graven/store/internal/view"
+	"github.com/gravenio/graven/test/await"
 )
 
 // noWait is a closed channel.

@@ -11,7 +11,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	caller "github.com/gravenio/graven/identity"
+	caller "github.com/gravenio/graven/internal/auth/identity"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/store/internal/records"
 	"github.com/gravenio/graven/store/internal/refuse"

@@ -63,8 +63,8 @@ func (w *simWorld) describe(p *simPart) string {
 	return text
 }
 
-// simGateway follows the policy of package volume/mirror for one part. Like a real gateway, it knows daemons and the
-// states of copies, but no failure domain and no label.
+// simGateway follows the policy of package volume/copies/mirror for one part. Like a real gateway, it knows daemons and
+// the states of copies, but no failure domain and no label.
 type simGateway struct {
 	w      *simWorld
 	p      *simPart

@@ -3,7 +3,7 @@ package store
 import (
 	"testing"
 
-	"github.com/gravenio/graven/internal/test/mutate"
+	"github.com/gravenio/graven/test/mutate"
 )
 
 // repairMutations lists the rules of redundancy, placement and room.

@@ -8,9 +8,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/gravenio/graven/internal/test/testseed"
 	"github.com/gravenio/graven/store/internal/copies"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/test/testseed"
 )
 
 var repairSeeds = flag.Int("repair-seeds", 60, "how many clusters TestRepairOfRandomClusters simulates")

@@ -12,10 +12,10 @@ import (
 	"github.com/gravenio/graven/internal/volumes/partid"
 	"github.com/gravenio/graven/store/internal/copies"
 	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/planner"
 	"github.com/gravenio/graven/store/internal/records"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/view"
-	"github.com/gravenio/graven/store/planner"
 )
 
 // The simulation of placement and repair runs this package's decisions against simulated agents and gateways. It

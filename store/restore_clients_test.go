@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/gravenio/graven/internal/published/roster"
-	"github.com/gravenio/graven/internal/test/await"
+	"github.com/gravenio/graven/internal/volumes/roster"
+	"github.com/gravenio/graven/test/await"
 )
 
 func evictClient(t *testing.T, s *Store, v *Volume, client string) {

@@ -4,12 +4,12 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/store/internal/records"
 	"github.com/gravenio/graven/store/internal/rollback"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
 	"github.com/gravenio/graven/store/internal/view"
+	"github.com/gravenio/graven/test/await"
 )
 
 // rewriteCluster changes the recorded identity, as a backup would.

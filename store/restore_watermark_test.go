@@ -7,11 +7,11 @@ import (
 	"sync/atomic"
 	"testing"
 
-	caller "github.com/gravenio/graven/identity"
-	"github.com/gravenio/graven/internal/test/await"
+	caller "github.com/gravenio/graven/internal/auth/identity"
 	"github.com/gravenio/graven/store/internal/rollback"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/view"
+	"github.com/gravenio/graven/test/await"
 )
 
 // marked is a mark that a server of this store's cluster has made.

@@ -10,11 +10,11 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/gravenio/graven/internal/release"
-	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/store/internal/rollback"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
 	"github.com/gravenio/graven/store/internal/view"
+	"github.com/gravenio/graven/test/await"
 )
 
 // runningServer returns the keys of a server that has announced a level.

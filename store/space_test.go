@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/internal/volumes/headroom"
+	"github.com/gravenio/graven/store/internal/planner"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/view"
-	"github.com/gravenio/graven/store/planner"
 )
 
 func TestUsableBytes(t *testing.T) {

@@ -12,10 +12,12 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/gravenio/graven/internal/volumes/hostlist"
 	"github.com/gravenio/graven/store/history"
 	"github.com/gravenio/graven/store/internal/copies"
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/jobs"
+	"github.com/gravenio/graven/store/internal/planner"
 	"github.com/gravenio/graven/store/internal/protection"
 	"github.com/gravenio/graven/store/internal/publications"
 	"github.com/gravenio/graven/store/internal/records"
@@ -24,8 +26,6 @@ import (
 	"github.com/gravenio/graven/store/internal/rollback"
 	"github.com/gravenio/graven/store/internal/txn"
 	"github.com/gravenio/graven/store/internal/view"
-	"github.com/gravenio/graven/store/planner"
-	"github.com/gravenio/graven/volume/hostlist"
 )
 
 // Store reads and changes the control plane's state in etcd. Create it with New; Run must be

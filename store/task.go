@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/store/internal/copies"
+	"github.com/gravenio/graven/store/internal/planner"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/view"
-	"github.com/gravenio/graven/store/planner"
 )
 
 // OperatorRemoveReplica is the kind of the tasks that remove condemned replicas. They have no

@@ -7,11 +7,11 @@ import (
 	"strings"
 
 	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/planner"
 	"github.com/gravenio/graven/store/internal/records"
 	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
-	"github.com/gravenio/graven/store/planner"
 )
 
 // CancelOperator cancels a task at an operator's request. The learner of a replacement is removed

@@ -11,12 +11,12 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/planner"
 	"github.com/gravenio/graven/store/internal/records"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
 	"github.com/gravenio/graven/store/internal/view"
 	"github.com/gravenio/graven/store/placement"
-	"github.com/gravenio/graven/store/planner"
 )
 
 // carryOut makes the changes of a plan. Each is a transaction that compares the election and what

@@ -14,11 +14,11 @@ import (
 
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/planner"
 	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
 	"github.com/gravenio/graven/store/internal/view"
-	"github.com/gravenio/graven/store/planner"
 )
 
 const (

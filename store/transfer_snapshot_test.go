@@ -6,8 +6,8 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/store/internal/view"
+	"github.com/gravenio/graven/test/await"
 )
 
 func TestOnlyAbandonedDownloadsLoseTheirSnapshots(t *testing.T) {

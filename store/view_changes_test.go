@@ -13,11 +13,11 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/gravenio/graven/internal/test/testseed"
 	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/planner"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/view"
-	"github.com/gravenio/graven/store/planner"
+	"github.com/gravenio/graven/test/testseed"
 )
 
 // randomKeys are an etcd with a few daemons and logs, changed at random.

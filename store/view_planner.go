@@ -6,9 +6,9 @@ import (
 	"sort"
 	"strings"
 
+	"github.com/gravenio/graven/store/internal/planner"
 	"github.com/gravenio/graven/store/internal/view"
 	"github.com/gravenio/graven/store/placement"
-	"github.com/gravenio/graven/store/planner"
 )
 
 // Brake returns why the safety limit prevents the start of tasks, or "".

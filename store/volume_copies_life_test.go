@@ -10,8 +10,8 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/gravenio/graven/grant"
-	caller "github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/auth/grant"
+	caller "github.com/gravenio/graven/internal/auth/identity"
 	"github.com/gravenio/graven/store/internal/copies"
 	"github.com/gravenio/graven/store/internal/schema"
 )

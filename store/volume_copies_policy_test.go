@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	caller "github.com/gravenio/graven/identity"
+	caller "github.com/gravenio/graven/internal/auth/identity"
 	"github.com/gravenio/graven/store/internal/copies"
 	"github.com/gravenio/graven/store/internal/schema"
 )

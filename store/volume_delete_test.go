@@ -3,9 +3,9 @@ package store
 import (
 	"testing"
 
-	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/store/internal/jobs"
 	"github.com/gravenio/graven/store/internal/txn"
+	"github.com/gravenio/graven/test/await"
 )
 
 func TestStalledDeletionIsNotable(t *testing.T) {

@@ -4,9 +4,9 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/gravenio/graven/internal/volumes/hostlist"
 	"github.com/gravenio/graven/store/internal/records"
 	"github.com/gravenio/graven/store/internal/schema"
-	"github.com/gravenio/graven/volume/hostlist"
 )
 
 // While the target of a migration has a gateway and the source has none, clients that don't look for guests can't delete the volume or change it.

@@ -8,14 +8,14 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/gravenio/graven/internal/published/roster"
+	"github.com/gravenio/graven/internal/volumes/hostlist"
+	"github.com/gravenio/graven/internal/volumes/roster"
 	"github.com/gravenio/graven/store/internal/publications"
 	"github.com/gravenio/graven/store/internal/records"
 	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
 	"github.com/gravenio/graven/store/internal/view"
-	"github.com/gravenio/graven/volume/hostlist"
 )
 
 const (

@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 
+	"github.com/gravenio/graven/internal/volumes/hostlist"
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/jobs"
 	"github.com/gravenio/graven/store/internal/publications"
@@ -11,7 +12,6 @@ import (
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
 	"github.com/gravenio/graven/store/internal/view"
-	"github.com/gravenio/graven/volume/hostlist"
 )
 
 // hostOpen is the change to a volume's list of hosts when a gateway opens the volume's log.

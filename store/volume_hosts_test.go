@@ -9,7 +9,7 @@ import (
 
 	"github.com/google/uuid"
 
-	caller "github.com/gravenio/graven/identity"
+	caller "github.com/gravenio/graven/internal/auth/identity"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/view"
 )

@@ -10,12 +10,12 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/gravenio/graven/internal/volumes/hostlist"
 	"github.com/gravenio/graven/store/internal/records"
 	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
 	"github.com/gravenio/graven/store/internal/view"
-	"github.com/gravenio/graven/volume/hostlist"
 )
 
 // HostGateway is the address and key of a gateway, with which its peer in a live migration reaches

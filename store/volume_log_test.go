@@ -9,9 +9,9 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/gravenio/graven/store/internal/planner"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/view"
-	"github.com/gravenio/graven/store/planner"
 )
 
 func newLogReq(t *testing.T, s *Store) CreateLogRequest {

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	caller "github.com/gravenio/graven/identity"
+	caller "github.com/gravenio/graven/internal/auth/identity"
 )
 
 // sized is a report of an empty list and a size.

@@ -10,8 +10,8 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/test/await"
 )
 
 // heldClone returns a clone of a served volume that has the snapshot monday, which its gateway keeps.

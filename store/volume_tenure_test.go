@@ -6,10 +6,10 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/gravenio/graven/internal/test/await"
+	"github.com/gravenio/graven/internal/volumes/hostlist"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/view"
-	"github.com/gravenio/graven/volume/hostlist"
+	"github.com/gravenio/graven/test/await"
 )
 
 // servedOnH1 is a volume in an etcd of its own, which a gateway on h1 has opened.

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/volume/internal/fastread"
-	"github.com/gravenio/graven/volume/internal/gather"
+	"github.com/gravenio/graven/volume/objects/gather"
 )
 
 func TestReadBatch(t *testing.T) {

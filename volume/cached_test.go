@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	filesystem "github.com/gravenio/graven/internal/test/disk"
+	filesystem "github.com/gravenio/graven/test/disk"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/internal/readcache"
 )

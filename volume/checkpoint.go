@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/volume/format"
-	"github.com/gravenio/graven/volume/layout"
+	"github.com/gravenio/graven/volume/internal/layout"
 )
 
 // # Checkpoints

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/gravenio/graven/volume/format"
-	"github.com/gravenio/graven/volume/layout"
+	"github.com/gravenio/graven/volume/internal/layout"
 )
 
 // # Clones
@@ -34,7 +34,7 @@ import (
 //
 // # Steps
 //
-//  1. The control plane accepts the clone, and gives the origin's writer a task (volume/control).
+//  1. The control plane accepts the clone, and gives the origin's writer a task (volume/gateway/control).
 //  2. Volume.HoldSnapshot waits for a checkpoint with the hold. A hold is not a log record, so
 //     after a crash the control plane repeats the task.
 //  3. The origin's writer registers that checkpoint, and only then reports the task as done.

@@ -11,10 +11,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/gravenio/graven/internal/test/testseed"
+	"github.com/gravenio/graven/test/testseed"
+	"github.com/gravenio/graven/volume/copies/scope"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/internal/lookup"
-	"github.com/gravenio/graven/volume/internal/scope"
 	"github.com/gravenio/graven/volume/objects"
 )
 

@@ -10,9 +10,9 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/gravenio/graven/volume/format"
-	"github.com/gravenio/graven/volume/internal/pace"
-	"github.com/gravenio/graven/volume/layout"
+	"github.com/gravenio/graven/volume/internal/layout"
 	"github.com/gravenio/graven/volume/objects"
+	"github.com/gravenio/graven/volume/objects/pace"
 )
 
 const (
@@ -41,7 +41,7 @@ type collector struct {
 
 // collect compacts the objects that have few live blocks according to the new map. While the guest
 // writes, it moves blocks in proportion to those that were written since the last checkpoint, at a matching
-// rate, so that the guest keeps its share of the store's bandwidth. layout/effort.go has the numbers.
+// rate, so that the guest keeps its share of the store's bandwidth. internal/layout/effort.go has the numbers.
 func (gc *collector) collect(ctx context.Context, m *merger) error {
 	limiter, budget := gc.budget(m)
 	defer func() { gc.carryOver(m, budget, int(limiter.Limit())) }()

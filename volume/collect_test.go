@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/gravenio/graven/internal/test/testseed"
+	"github.com/gravenio/graven/test/testseed"
 	"github.com/gravenio/graven/volume/format"
 )
 

@@ -3,7 +3,7 @@ package volume
 import (
 	"testing"
 
-	"github.com/gravenio/graven/internal/test/mutate"
+	"github.com/gravenio/graven/test/mutate"
 )
 
 // TestMutationOfConversions removes the rules that only a full store or a missing copy can show.

@@ -7,15 +7,16 @@ import (
 	"math/rand/v2"
 
 	"github.com/gravenio/graven/volume/internal/compress"
+	"github.com/gravenio/graven/volume/internal/layout"
 	"github.com/gravenio/graven/volume/internal/reserve"
-	"github.com/gravenio/graven/volume/layout"
 	"github.com/gravenio/graven/volume/objects"
 )
 
 // # Compression
 //
 // Guests' writes are never compressed: agents build segments from recipes, and data that is soon overwritten is not
-// worth the work. A checkpoint converts objects later instead, as a step before its collection. layout/convert.go says
+// worth the work. A checkpoint converts objects later instead, as a step before its collection.
+// internal/layout/convert.go says
 // which objects. compressor.go starts these checkpoints, and source.go expands blocks for reads.
 
 const (

@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/gravenio/graven/volume/layout"
+	"github.com/gravenio/graven/volume/internal/layout"
 )
 
 // IsCurrent reports whether the disk is unchanged since the snapshot was taken. A block that was

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"time"
 
-	"github.com/gravenio/graven/volume/internal/direct"
-	"github.com/gravenio/graven/volume/layout"
+	"github.com/gravenio/graven/volume/internal/layout"
+	"github.com/gravenio/graven/volume/objects/direct"
 )
 
 // errQueued means that a read has been added to its request's queue.

@@ -9,10 +9,10 @@ import (
 
 	"github.com/gravenio/graven/internal/files/aio/aiotest"
 	"github.com/gravenio/graven/volume/format"
-	"github.com/gravenio/graven/volume/internal/direct"
 	"github.com/gravenio/graven/volume/internal/fastread"
-	"github.com/gravenio/graven/volume/layout"
+	"github.com/gravenio/graven/volume/internal/layout"
 	"github.com/gravenio/graven/volume/objects"
+	"github.com/gravenio/graven/volume/objects/direct"
 )
 
 // coldDisk has one segment of 8 MiB, which is open and not in the page cache.

@@ -27,10 +27,10 @@
 // that no segment has. A fenced writer can't commit a head, and no object name is used twice, so
 // the objects that a fenced writer still stores are ignored, and later deleted.
 //
-// Package volume/layout makes these decisions, without I/O. This package carries them out. The
+// Package volume/internal/layout makes these decisions, without I/O. This package carries them out. The
 // overview of checkpoints is at the top of checkpoint.go, the overview of clones at the top of
 // clone.go and flatten.go, that of encryption in keys.go, that of compression in convert.go,
-// that of a change of the log in handover.go, and that of live migration in package volume/serving.
+// that of a change of the log in handover.go, and that of live migration in package volume/gateway/serving.
 //
 // # What it assumes
 //
@@ -65,7 +65,7 @@
 // Two more goroutines end the open and the volume when the log ends. Some calls start goroutines of
 // their own, and wait for them before they return: concurrent requests to the store, the watch for
 // a full store in Rollback and Resize, and the registration of checkpoints in Tidy. No job here
-// scrubs: [Check] runs on demand without a Volume, and packages volume/mirror and volume/copies
+// scrubs: [Check] runs on demand without a Volume, and packages volume/copies/mirror and volume/copies
 // audit the copies.
 //
 // A goroutine acquires locks in this order:

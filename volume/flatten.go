@@ -12,11 +12,11 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/layout"
 	"github.com/gravenio/graven/volume/internal/lookup"
-	"github.com/gravenio/graven/volume/internal/pace"
 	"github.com/gravenio/graven/volume/internal/reserve"
-	"github.com/gravenio/graven/volume/layout"
 	"github.com/gravenio/graven/volume/objects"
+	"github.com/gravenio/graven/volume/objects/pace"
 )
 
 // # Flatten

@@ -3,7 +3,7 @@ package volume
 import (
 	"testing"
 
-	"github.com/gravenio/graven/internal/test/mutate"
+	"github.com/gravenio/graven/test/mutate"
 )
 
 // flattenMutations removes the invariants that flatten.go lists.
@@ -11,7 +11,10 @@ func flattenMutations() (all []mutate.Mutation) {
 	for _, m := range []struct{ rule, file, old, weak string }{
 		{"a copy is stored before a checkpoint names it", "flatten.go", "if errs[i] != nil {", "if errs[i] != nil && ctx.Err() != nil {"},
 		{"sweeps spare the copies", "internal/needs/needs.go", "|| isCopy(n)", "|| false && isCopy(n)"},
-		{"the last object is copied first", "layout/flatten.go", "for i := len(l.top.Objects) - 1; i >= 0; i-- {", "for i := range l.top.Objects {"},
+		{
+			"the last object is copied first", "internal/layout/flatten.go",
+			"for i := len(l.top.Objects) - 1; i >= 0; i-- {", "for i := range l.top.Objects {",
+		},
 		{"an object that no map needs is not read", "flatten.go", "needed[s.First] == 0 || ", ""},
 		{"the oldest map says what is needed", "flattensurvey.go", "len(top.Snapshots) == 0", "true"},
 		{"only an intact object is copied", "flatten.go", "!format.IsAsBuilt(b, o.Name)", "false"},

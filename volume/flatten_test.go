@@ -14,9 +14,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/gravenio/graven/internal/test/testseed"
+	"github.com/gravenio/graven/test/testseed"
+	"github.com/gravenio/graven/volume/copies/scope"
 	"github.com/gravenio/graven/volume/format"
-	"github.com/gravenio/graven/volume/internal/scope"
 	"github.com/gravenio/graven/volume/objects"
 )
 

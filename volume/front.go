@@ -6,7 +6,7 @@ import (
 	lru "github.com/hashicorp/golang-lru/v2"
 
 	"github.com/gravenio/graven/volume/format"
-	"github.com/gravenio/graven/volume/layout"
+	"github.com/gravenio/graven/volume/internal/layout"
 )
 
 // trustedReads is how many reads of an object try the page cache first, after one has found its

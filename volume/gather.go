@@ -4,9 +4,9 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/volume/format"
-	"github.com/gravenio/graven/volume/internal/gather"
-	"github.com/gravenio/graven/volume/layout"
+	"github.com/gravenio/graven/volume/internal/layout"
 	"github.com/gravenio/graven/volume/objects"
+	"github.com/gravenio/graven/volume/objects/gather"
 )
 
 // gathered is a run that is read together with others.

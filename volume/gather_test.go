@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/gravenio/graven/volume/internal/gather"
+	"github.com/gravenio/graven/volume/objects/gather"
 )
 
 // gathering is a store that counts its round trips. spoil may change a part that it has read.

@@ -10,7 +10,7 @@ import (
 	"github.com/gravenio/graven/internal/epochs"
 	logformat "github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/volume/format"
-	"github.com/gravenio/graven/volume/layout"
+	"github.com/gravenio/graven/volume/internal/layout"
 )
 
 // # Handover to another log

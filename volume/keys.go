@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/layout"
 	"github.com/gravenio/graven/volume/internal/lookup"
-	"github.com/gravenio/graven/volume/layout"
 )
 
 // # Keys

@@ -13,15 +13,15 @@ import (
 	"testing/synctest"
 
 	"github.com/gravenio/graven/internal/files/aio/aiotest"
-	"github.com/gravenio/graven/internal/test/await"
-	filesystem "github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/internal/volumes/datakeys"
+	"github.com/gravenio/graven/test/await"
+	filesystem "github.com/gravenio/graven/test/disk"
 	"github.com/gravenio/graven/volume/format"
-	"github.com/gravenio/graven/volume/internal/direct"
 	"github.com/gravenio/graven/volume/internal/fastread"
-	"github.com/gravenio/graven/volume/internal/gather"
 	"github.com/gravenio/graven/volume/internal/readcache"
 	"github.com/gravenio/graven/volume/objects"
+	"github.com/gravenio/graven/volume/objects/direct"
+	"github.com/gravenio/graven/volume/objects/gather"
 )
 
 // keysOf returns data keys, the oldest first, each of which repeats one byte.

@@ -11,9 +11,9 @@ import (
 
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/volume/format"
-	"github.com/gravenio/graven/volume/internal/pace"
-	"github.com/gravenio/graven/volume/layout"
+	"github.com/gravenio/graven/volume/internal/layout"
 	"github.com/gravenio/graven/volume/objects"
+	"github.com/gravenio/graven/volume/objects/pace"
 )
 
 // mergeStep is how many pages of the map are read at a time.

@@ -3,7 +3,7 @@ package volume
 import (
 	"testing"
 
-	"github.com/gravenio/graven/internal/test/mutate"
+	"github.com/gravenio/graven/test/mutate"
 )
 
 // lookupMutations removes the rules by which stored checkpoints decide what is kept.

@@ -8,10 +8,10 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume/copies/scope"
 	"github.com/gravenio/graven/volume/format"
-	"github.com/gravenio/graven/volume/internal/adoption"
 	"github.com/gravenio/graven/volume/internal/needs"
-	"github.com/gravenio/graven/volume/internal/scope"
+	"github.com/gravenio/graven/volume/manage/adoption"
 	"github.com/gravenio/graven/volume/objects"
 )
 

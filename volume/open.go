@@ -12,8 +12,8 @@ import (
 	"github.com/gravenio/graven/internal/wait"
 	logformat "github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/layout"
 	"github.com/gravenio/graven/volume/internal/reserve"
-	"github.com/gravenio/graven/volume/layout"
 )
 
 // Open opens the disk that the log and the store hold, or creates it if both are new. It waits

@@ -12,16 +12,16 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/internal/files/aio/aiotest"
-	filesystem "github.com/gravenio/graven/internal/test/disk"
-	"github.com/gravenio/graven/internal/test/nbdload"
-	"github.com/gravenio/graven/internal/test/testseed"
+	filesystem "github.com/gravenio/graven/test/disk"
+	"github.com/gravenio/graven/test/nbdload"
+	"github.com/gravenio/graven/test/testseed"
 	"github.com/gravenio/graven/volume/format"
-	"github.com/gravenio/graven/volume/internal/direct"
+	"github.com/gravenio/graven/volume/frontend/nbd"
 	"github.com/gravenio/graven/volume/internal/fastread"
-	"github.com/gravenio/graven/volume/internal/gather"
 	"github.com/gravenio/graven/volume/internal/readcache"
-	"github.com/gravenio/graven/volume/nbd"
 	"github.com/gravenio/graven/volume/objects"
+	"github.com/gravenio/graven/volume/objects/direct"
+	"github.com/gravenio/graven/volume/objects/gather"
 )
 
 // TestEveryReadPath sends random requests through the NBD server, and compares each answer with a model. The caches of

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/layout"
 	"github.com/gravenio/graven/volume/internal/lookup"
-	"github.com/gravenio/graven/volume/layout"
 )
 
 // Recovery is the state that the store can restore for a disk that can't be opened, because its log

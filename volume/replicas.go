@@ -10,8 +10,8 @@ import (
 	"github.com/gravenio/graven/volume/objects"
 )
 
-// Copies is a store that keeps the objects in several places; see packages volume/move and
-// volume/mirror. Each head names the places that have all of the head's objects, so that the log
+// Copies is a store that keeps the objects in several places; see packages volume/internal/move and
+// volume/copies/mirror. Each head names the places that have all of the head's objects, so that the log
 // knows them even if the control plane has lost its record.
 type Copies interface {
 	// Begin is called after the log was read, and before the store is used. named has the places

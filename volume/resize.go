@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/gravenio/graven/volume/format"
-	"github.com/gravenio/graven/volume/layout"
+	"github.com/gravenio/graven/volume/internal/layout"
 )
 
 func checkSize(size uint64) error {

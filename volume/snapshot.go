@@ -9,7 +9,7 @@ import (
 
 	logformat "github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/volume/format"
-	"github.com/gravenio/graven/volume/layout"
+	"github.com/gravenio/graven/volume/internal/layout"
 )
 
 // Errors of snapshots; test with errors.Is.

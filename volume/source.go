@@ -5,7 +5,7 @@ import (
 
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/internal/compress"
-	"github.com/gravenio/graven/volume/layout"
+	"github.com/gravenio/graven/volume/internal/layout"
 )
 
 // source is the range of an object that contains a run, with the buffer that a store fills. For a plain object, that is

@@ -10,9 +10,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/layout"
 	"github.com/gravenio/graven/volume/internal/lookup"
 	"github.com/gravenio/graven/volume/internal/staging"
-	"github.com/gravenio/graven/volume/layout"
 	"github.com/gravenio/graven/volume/objects"
 )
 

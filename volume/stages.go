@@ -11,9 +11,9 @@ import (
 
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/layout"
 	"github.com/gravenio/graven/volume/internal/reserve"
 	"github.com/gravenio/graven/volume/internal/staging"
-	"github.com/gravenio/graven/volume/layout"
 	"github.com/gravenio/graven/volume/objects"
 )
 

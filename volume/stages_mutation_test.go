@@ -3,7 +3,7 @@ package volume
 import (
 	"testing"
 
-	"github.com/gravenio/graven/internal/test/mutate"
+	"github.com/gravenio/graven/test/mutate"
 )
 
 // stageMutations lists the rules for several faults at once, which the simulation leaves out.

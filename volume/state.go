@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/layout"
 	"github.com/gravenio/graven/volume/internal/needs"
-	"github.com/gravenio/graven/volume/layout"
 )
 
 // state is the mutable state that requests and background jobs share: the layout, and its lock.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/internal/wait"
-	"github.com/gravenio/graven/volume/layout"
+	"github.com/gravenio/graven/volume/internal/layout"
 )
 
 // StoreSnapshots returns when each snapshot has its checkpoint. Until then, a snapshot exists only

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/gravenio/graven/internal/test/testseed"
+	"github.com/gravenio/graven/test/testseed"
 )
 
 // tightDisk is a full volume of 700 MiB on a scale of 1 to 32, and so are the rates.

@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"github.com/gravenio/graven/volume/internal/fastread"
-	"github.com/gravenio/graven/volume/internal/gather"
+	"github.com/gravenio/graven/volume/objects/gather"
 )
 
 var _ fastread.Trier = (*Volume)(nil)

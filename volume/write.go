@@ -7,7 +7,7 @@ import (
 
 	logformat "github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/volume/format"
-	"github.com/gravenio/graven/volume/layout"
+	"github.com/gravenio/graven/volume/internal/layout"
 )
 
 const block = format.BlockSize

@@ -4,7 +4,7 @@ import (
 	"os/exec"
 	"testing"
 
-	"github.com/gravenio/graven/internal/test/disk"
+	"github.com/gravenio/graven/test/disk"
 )
 
 func TestScripts(t *testing.T) {

@@ -10,9 +10,9 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/servicecmd"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
-	"github.com/gravenio/graven/internal/test/await"
-	"github.com/gravenio/graven/internal/test/disk"
-	"github.com/gravenio/graven/internal/test/e2e"
+	"github.com/gravenio/graven/test/await"
+	"github.com/gravenio/graven/test/disk"
+	"github.com/gravenio/graven/test/e2e"
 )
 
 // A program that was ended because the time was up has nothing to say about the cause.

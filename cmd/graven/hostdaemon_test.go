@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/cmd/graven/internal/cmdtest/scene"
-	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/store"
+	"github.com/gravenio/graven/test/await"
 )
 
 // Without its daemon, the host would still have its seat in etcd.

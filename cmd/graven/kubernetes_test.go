@@ -8,7 +8,7 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/settings"
-	"github.com/gravenio/graven/internal/test/e2e"
+	"github.com/gravenio/graven/test/e2e"
 )
 
 var podFields = map[string]string{"metadata.name": "graven-agent-0", "metadata.namespace": "graven", "spec.nodeName": "node-1"}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/settings"
-	"github.com/gravenio/graven/internal/test/e2e"
+	"github.com/gravenio/graven/test/e2e"
 )
 
 // The settings files of the package have every setting, and each default that they show is accepted.

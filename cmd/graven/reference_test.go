@@ -13,7 +13,7 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/settings"
-	"github.com/gravenio/graven/internal/test/golden"
+	"github.com/gravenio/graven/test/golden"
 )
 
 // generatedMark ends the written part of a reference page.

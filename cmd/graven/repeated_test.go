@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/cmd/graven/internal/cmdtest"
-	"github.com/gravenio/graven/internal/test/e2e"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/test/e2e"
 )
 
 // forgetful are two API servers. The first does what it is asked to remove, and

@@ -3,6 +3,7 @@ package main
 import (
 	"github.com/spf13/cobra"
 
+	"github.com/gravenio/graven/cluster/machine"
 	"github.com/gravenio/graven/cmd/graven/internal/authcmd"
 	"github.com/gravenio/graven/cmd/graven/internal/backupcmd"
 	"github.com/gravenio/graven/cmd/graven/internal/benchcmd"
@@ -16,7 +17,6 @@ import (
 	"github.com/gravenio/graven/cmd/graven/internal/servicecmd"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/cmd/graven/internal/volumecmd"
-	"github.com/gravenio/graven/internal/hosts/machine"
 )
 
 func newRootCommand(a *ui.App) *cobra.Command {

@@ -9,7 +9,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
-	"github.com/gravenio/graven/internal/test/e2e"
+	"github.com/gravenio/graven/test/e2e"
 )
 
 // TestScripts runs testdata/script. Beside the commands of [e2e.RunScripts] there is

@@ -13,9 +13,9 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/cmd/graven/internal/cmdtest/scene"
-	"github.com/gravenio/graven/identity"
-	"github.com/gravenio/graven/internal/test/testport"
+	"github.com/gravenio/graven/internal/auth/identity"
 	"github.com/gravenio/graven/store"
+	"github.com/gravenio/graven/test/testport"
 )
 
 // unpacked returns the files of an archive by their names below its folder.

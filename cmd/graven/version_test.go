@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/internal/release"
-	"github.com/gravenio/graven/internal/test/e2e"
+	"github.com/gravenio/graven/test/e2e"
 )
 
 func TestVersionOfAnInstalledProgram(t *testing.T) {

@@ -1,7 +1,7 @@
 package apicall
 
 import (
-	"github.com/gravenio/graven/internal/published/roster"
+	"github.com/gravenio/graven/internal/volumes/roster"
 	"github.com/gravenio/graven/openapi"
 )
 

@@ -14,8 +14,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/gravenio/graven/internal/test/testseed"
 	"github.com/gravenio/graven/pmemlog/crc32c"
+	"github.com/gravenio/graven/test/testseed"
 )
 
 // library is the table for the standard library's checksum, which all others must equal.

@@ -13,7 +13,7 @@
 //
 // On other CPUs the package calls [hash/crc32], which has the same results.
 //
-// [Stream] is for package pmemlog/persist. It copies bytes past the cache and sums the
+// [Stream] is for package pmemlog/internal/persist. It copies bytes past the cache and sums the
 // registers that it stores. So the checksum costs next to nothing, and it is that of the
 // stored bytes even if the source changes meanwhile.
 //

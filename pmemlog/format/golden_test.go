@@ -5,7 +5,7 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/gravenio/graven/internal/test/golden"
+	"github.com/gravenio/graven/test/golden"
 )
 
 func someMeta() [MetaSize]byte {

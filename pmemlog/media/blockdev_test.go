@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/gravenio/graven/internal/test/disk"
+	"github.com/gravenio/graven/test/disk"
 )
 
 // A child process that is being started has a copy of a device's descriptor, and so keeps the

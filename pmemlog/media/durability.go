@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/gravenio/graven/pmemlog/persist"
+	"github.com/gravenio/graven/pmemlog/internal/persist"
 )
 
 // Durability says what makes stores to a mapping persistent, and who guarantees it: the

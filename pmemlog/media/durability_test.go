@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/gravenio/graven/pmemlog/persist"
+	"github.com/gravenio/graven/pmemlog/internal/persist"
 )
 
 // fakeSys creates a tree like sysfs for a namespace of an NVDIMM region, as a block device

@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/gravenio/graven/pmemlog/crc32c"
-	"github.com/gravenio/graven/pmemlog/persist"
+	"github.com/gravenio/graven/pmemlog/internal/persist"
 )
 
 // mapping is a [Memory] that is mapped from a file or a device-dax, with an exclusive file

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/rdmaio"
-	"github.com/gravenio/graven/rdmaio/rdmaiotest"
+	"github.com/gravenio/graven/rdmaio/internal/rdmaiotest"
 )
 
 // appending is a replica whose target has Append.

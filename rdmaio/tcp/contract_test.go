@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/internal/test/faultproxy"
 	"github.com/gravenio/graven/rdmaio"
-	"github.com/gravenio/graven/rdmaio/rdmaiotest"
+	"github.com/gravenio/graven/rdmaio/internal/rdmaiotest"
+	"github.com/gravenio/graven/test/faultproxy"
 )
 
 // The contract of rdmaio holds with and without TLS, and with and without an inbox. MaxPending is

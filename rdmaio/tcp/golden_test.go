@@ -9,10 +9,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/internal/test/golden"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/rdmaio"
 	"github.com/gravenio/graven/rdmaio/card"
+	"github.com/gravenio/graven/test/golden"
 )
 
 // frozen is a frame in the encoding of a version. read decodes it, which must give want.

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/rdmaio"
-	"github.com/gravenio/graven/rdmaio/rdmaiotest"
+	"github.com/gravenio/graven/rdmaio/internal/rdmaiotest"
 )
 
 // quiet returns options for tests: no log, and short times where they matter.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/rdmaio"
-	"github.com/gravenio/graven/rdmaio/rdmaiotest"
+	"github.com/gravenio/graven/rdmaio/internal/rdmaiotest"
 )
 
 // looking makes a lane owe an answer. count returns how much the lane has received, given the

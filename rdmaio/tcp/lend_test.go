@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/rdmaio"
-	"github.com/gravenio/graven/rdmaio/rdmaiotest"
+	"github.com/gravenio/graven/rdmaio/internal/rdmaiotest"
 )
 
 // lending is a replica whose ring a card may write, and its lanes.

@@ -10,10 +10,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/internal/test/faultproxy"
-	"github.com/gravenio/graven/internal/test/testport"
 	"github.com/gravenio/graven/rdmaio"
-	"github.com/gravenio/graven/rdmaio/rdmaiotest"
+	"github.com/gravenio/graven/rdmaio/internal/rdmaiotest"
+	"github.com/gravenio/graven/test/faultproxy"
+	"github.com/gravenio/graven/test/testport"
 )
 
 // tardyConn still reads the bytes that it writes for a while after it was closed.

@@ -11,11 +11,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/internal/test/await"
-	"github.com/gravenio/graven/internal/test/faultproxy"
 	"github.com/gravenio/graven/pmemlog/crc32c"
 	"github.com/gravenio/graven/rdmaio"
-	"github.com/gravenio/graven/rdmaio/rdmaiotest"
+	"github.com/gravenio/graven/rdmaio/internal/rdmaiotest"
+	"github.com/gravenio/graven/test/await"
+	"github.com/gravenio/graven/test/faultproxy"
 )
 
 // rawPeer is a client that sends what a test wants.

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/rdmaio"
-	"github.com/gravenio/graven/rdmaio/rdmaiotest"
+	"github.com/gravenio/graven/rdmaio/internal/rdmaiotest"
 )
 
 func refusedBy(t *testing.T, name string, want error, addr string, h rdmaio.Hello, o Options) {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/rdmaio"
-	"github.com/gravenio/graven/rdmaio/rdmaiotest"
+	"github.com/gravenio/graven/rdmaio/internal/rdmaiotest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -6,11 +6,11 @@ import (
 	"time"
 	"unsafe"
 
-	"github.com/gravenio/graven/internal/test/softcard"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/rdmaio"
 	"github.com/gravenio/graven/rdmaio/card"
-	"github.com/gravenio/graven/rdmaio/rdmaiotest"
+	"github.com/gravenio/graven/rdmaio/internal/rdmaiotest"
+	"github.com/gravenio/graven/test/softcard"
 )
 
 // instant is a queue pair whose peer persists everything at once.

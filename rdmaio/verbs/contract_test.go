@@ -12,12 +12,12 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/gravenio/graven/internal/test/faultproxy"
-	"github.com/gravenio/graven/internal/test/softcard"
-	"github.com/gravenio/graven/internal/test/testseed"
 	"github.com/gravenio/graven/rdmaio"
-	"github.com/gravenio/graven/rdmaio/rdmaiotest"
+	"github.com/gravenio/graven/rdmaio/internal/rdmaiotest"
 	"github.com/gravenio/graven/rdmaio/tcp"
+	"github.com/gravenio/graven/test/faultproxy"
+	"github.com/gravenio/graven/test/softcard"
+	"github.com/gravenio/graven/test/testseed"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -8,11 +8,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/internal/test/softcard"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/rdmaio"
 	"github.com/gravenio/graven/rdmaio/card"
-	"github.com/gravenio/graven/rdmaio/rdmaiotest"
+	"github.com/gravenio/graven/rdmaio/internal/rdmaiotest"
+	"github.com/gravenio/graven/test/softcard"
 )
 
 const ringSize = 1 << 20

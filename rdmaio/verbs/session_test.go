@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/internal/test/softcard"
 	"github.com/gravenio/graven/rdmaio"
 	"github.com/gravenio/graven/rdmaio/card"
 	"github.com/gravenio/graven/rdmaio/tcp"
+	"github.com/gravenio/graven/test/softcard"
 )
 
 // Posts beside a fence arrive after it, whether the fence then opens a lane or not.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gravenio/graven/internal/test/mutate"
+	"github.com/gravenio/graven/test/mutate"
 )
 
 // patch weakens a rule at one place of the product's source.

@@ -6,10 +6,10 @@ import (
 	"maps"
 	"time"
 
-	"github.com/gravenio/graven/internal/promise"
 	"github.com/gravenio/graven/pmemlog"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/pmemlog/pmemtest"
+	"github.com/gravenio/graven/replog/promise"
 )
 
 // A pool has room for a few replicas with a ring of up to 4 KiB each.

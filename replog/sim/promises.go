@@ -3,10 +3,10 @@ package sim
 import (
 	"time"
 
-	"github.com/gravenio/graven/internal/promise"
 	"github.com/gravenio/graven/pmemlog"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/replog/core"
+	"github.com/gravenio/graven/replog/promise"
 )
 
 // In a world with leases, daemons promise, and writers may read at any moment at which a quorum's promises count, also

@@ -22,7 +22,7 @@ func TestLeases(t *testing.T) {
 
 // promiseMutations has the rules of package promise.
 func promiseMutations() []mutation {
-	const rules, model = "internal/promise/promise.go", "replog/sim/promises.go"
+	const rules, model = "replog/promise/promise.go", "replog/sim/promises.go"
 	one := func(rule, file, old, weakened string) mutation { return mutation{rule, []patch{{file, old, weakened}}} }
 	return []mutation{
 		one("a fence waits for promises", rules, "p.term != term && p.until.After(until)", "false"),

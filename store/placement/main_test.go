@@ -3,7 +3,7 @@ package placement
 import (
 	"testing"
 
-	"github.com/gravenio/graven/internal/test/testseed"
+	"github.com/gravenio/graven/test/testseed"
 )
 
 func TestMain(m *testing.M) {

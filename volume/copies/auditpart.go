@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"github.com/gravenio/graven/internal/volumes/partid"
+	"github.com/gravenio/graven/volume/copies/parts"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/internal/needs"
-	"github.com/gravenio/graven/volume/internal/parts"
 )
 
 // neededOfPart returns what a copy must have if its volume has several parts: the needed objects that no other part has. An

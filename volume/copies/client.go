@@ -16,9 +16,9 @@ import (
 
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/volume/format"
-	"github.com/gravenio/graven/volume/internal/pace"
 	"github.com/gravenio/graven/volume/internal/reserve"
 	"github.com/gravenio/graven/volume/objects"
+	"github.com/gravenio/graven/volume/objects/pace"
 )
 
 // ClientOptions say which copy a Client uses.

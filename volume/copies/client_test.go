@@ -13,7 +13,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gravenio/graven/internal/test/testseed"
+	"github.com/gravenio/graven/test/testseed"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/objects"
 )

@@ -5,7 +5,7 @@ import (
 	"runtime"
 	"sync"
 
-	"github.com/gravenio/graven/volume/internal/gather"
+	"github.com/gravenio/graven/volume/objects/gather"
 )
 
 // A convoy's reads wait for its slowest read, so a convoy is short and has only small reads.

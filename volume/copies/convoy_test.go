@@ -9,7 +9,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/gravenio/graven/volume/internal/gather"
+	"github.com/gravenio/graven/volume/objects/gather"
 )
 
 // road is the reads of convoys. Leaders yield until depart is closed, and requests wait for arrive.

@@ -11,7 +11,7 @@ import (
 	"github.com/google/uuid"
 	"go.uber.org/goleak"
 
-	"github.com/gravenio/graven/internal/test/disk"
+	"github.com/gravenio/graven/test/disk"
 	"github.com/gravenio/graven/volume/format"
 )
 

@@ -22,7 +22,8 @@
 // With [Guarded], a client needs a store grant to change a copy, and with TLS also to read it. A grant must be new when the copy sees it first,
 // and then stays valid until the copy sees a later grant that names other owners of the volume. It allows to create and change only copies of the volume that it names.
 //
-// A grant that is limited to a snapshot, as that of a clone is for its origins, allows to read only what package volume/internal/scope accepts. It gets no
+// A grant that is limited to a snapshot, as that of a clone is for its origins, allows to read only what package
+// volume/copies/scope accepts. It gets no
 // list and no names of damaged objects, and an excerpt in place of each checkpoint but the snapshot's own.
 //
 // Only the first part of a volume has the map. So for a further part, the agent reads the map from other agents, see [Peers], and a clone gets a list

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/gravenio/graven/volume/internal/pace"
+	"github.com/gravenio/graven/volume/objects/pace"
 )
 
 const (

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/volume/format"
-	"github.com/gravenio/graven/volume/internal/pace"
 	"github.com/gravenio/graven/volume/objects"
+	"github.com/gravenio/graven/volume/objects/pace"
 )
 
 // A rebuild reads in pieces, and is no guest.

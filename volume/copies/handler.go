@@ -12,11 +12,11 @@ import (
 
 	lru "github.com/hashicorp/golang-lru/v2"
 
-	"github.com/gravenio/graven/grant"
+	"github.com/gravenio/graven/internal/auth/grant"
 	"github.com/gravenio/graven/internal/volumes/headroom"
+	"github.com/gravenio/graven/volume/copies/scope"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/internal/reserve"
-	"github.com/gravenio/graven/volume/internal/scope"
 	"github.com/gravenio/graven/volume/objects"
 )
 

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/gravenio/graven/internal/volumes/partid"
+	"github.com/gravenio/graven/volume/copies/scope"
 	"github.com/gravenio/graven/volume/format"
-	"github.com/gravenio/graven/volume/internal/scope"
 	"github.com/gravenio/graven/volume/objects"
 )
 

@@ -15,10 +15,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/internal/test/testseed"
+	"github.com/gravenio/graven/test/testseed"
 	"github.com/gravenio/graven/volume/format"
-	"github.com/gravenio/graven/volume/internal/gather"
 	"github.com/gravenio/graven/volume/objects"
+	"github.com/gravenio/graven/volume/objects/gather"
 )
 
 // counted is a disk's handler that counts the requests for lines, and the plain reads.

@@ -12,8 +12,8 @@ import (
 	"slices"
 
 	"github.com/gravenio/graven/volume/format"
-	"github.com/gravenio/graven/volume/internal/gather"
 	"github.com/gravenio/graven/volume/objects"
+	"github.com/gravenio/graven/volume/objects/gather"
 )
 
 // pipelined is how many requests are sent before their answers are read. They must fit into the sockets' buffers, because the agent reads no request while it

@@ -7,8 +7,8 @@ import (
 	"sync"
 
 	"github.com/gravenio/graven/volume/format"
-	"github.com/gravenio/graven/volume/internal/direct"
 	"github.com/gravenio/graven/volume/objects"
+	"github.com/gravenio/graven/volume/objects/direct"
 )
 
 // lineRead is a range that is being read.

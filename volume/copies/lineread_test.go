@@ -8,7 +8,7 @@ import (
 
 	"github.com/gravenio/graven/internal/files/aio/aiotest"
 	"github.com/gravenio/graven/volume/format"
-	"github.com/gravenio/graven/volume/internal/gather"
+	"github.com/gravenio/graven/volume/objects/gather"
 )
 
 // coldObject is an object that its agent has open, and that the page cache lacks.

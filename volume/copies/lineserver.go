@@ -13,7 +13,7 @@ import (
 	"github.com/gravenio/graven/internal/files/aio"
 	"github.com/gravenio/graven/internal/network/rawsock"
 	"github.com/gravenio/graven/volume/format"
-	"github.com/gravenio/graven/volume/internal/direct"
+	"github.com/gravenio/graven/volume/objects/direct"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"runtime"
 	"testing"
 
-	"github.com/gravenio/graven/internal/test/await"
+	"github.com/gravenio/graven/test/await"
 	"github.com/gravenio/graven/volume/format"
 )
 

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/gravenio/graven/grant"
+	"github.com/gravenio/graven/internal/auth/grant"
 )
 
 // ownedBy returns a change that makes a grant one for a client's key, of a volume that had this owner at a revision.

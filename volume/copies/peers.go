@@ -10,8 +10,8 @@ import (
 
 	lru "github.com/hashicorp/golang-lru/v2"
 
+	"github.com/gravenio/graven/volume/copies/parts"
 	"github.com/gravenio/graven/volume/format"
-	"github.com/gravenio/graven/volume/internal/parts"
 	"github.com/gravenio/graven/volume/objects"
 )
 

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/gravenio/graven/internal/test/await"
-	"github.com/gravenio/graven/internal/test/disk"
+	"github.com/gravenio/graven/test/await"
+	"github.com/gravenio/graven/test/disk"
 	"github.com/gravenio/graven/volume/format"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gravenio/graven/grant"
+	"github.com/gravenio/graven/internal/auth/grant"
 )
 
 // record is the content of the copy's own file.

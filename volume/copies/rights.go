@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/gravenio/graven/grant"
+	"github.com/gravenio/graven/internal/auth/grant"
 )
 
 // maxGrants is how many accepted grants a copy remembers. Each of its clients gets a new one in each period, and a copy may have many clients:

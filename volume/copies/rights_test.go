@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gravenio/graven/grant"
+	"github.com/gravenio/graven/internal/auth/grant"
 	"github.com/gravenio/graven/volume/format"
 )
 

@@ -10,8 +10,8 @@ import (
 
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/volume/format"
-	"github.com/gravenio/graven/volume/internal/pace"
 	"github.com/gravenio/graven/volume/objects"
+	"github.com/gravenio/graven/volume/objects/pace"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gravenio/graven/internal/test/disk"
+	"github.com/gravenio/graven/test/disk"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/internal/staging"
 	"github.com/gravenio/graven/volume/objects"

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/gravenio/graven/internal/test/golden"
-	"github.com/gravenio/graven/internal/test/testseed"
+	"github.com/gravenio/graven/test/golden"
+	"github.com/gravenio/graven/test/testseed"
 )
 
 // someLengths are those of the blocks of someCompressed; read-only.

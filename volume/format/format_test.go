@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gravenio/graven/internal/test/golden"
+	"github.com/gravenio/graven/test/golden"
 
 	"github.com/gravenio/graven/pmemlog/crc32c"
 )

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/gravenio/graven/internal/test/golden"
+	"github.com/gravenio/graven/test/golden"
 )
 
 // wantOldHead checks a head of a version that is no longer written.

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/gravenio/graven/internal/test/golden"
+	"github.com/gravenio/graven/test/golden"
 )
 
 // payloads has the payloads of records by LSN.

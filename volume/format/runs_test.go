@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/gravenio/graven/internal/test/testseed"
+	"github.com/gravenio/graven/test/testseed"
 )
 
 // someShortCheckpoint has a few pages at both ends of its disk.

@@ -15,9 +15,9 @@ import (
 	"github.com/gravenio/graven/internal/volumes/spec"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume"
-	"github.com/gravenio/graven/volume/internal/adoption"
+	"github.com/gravenio/graven/volume/gateway"
 	"github.com/gravenio/graven/volume/internal/feedback"
-	"github.com/gravenio/graven/volume/internal/gateway"
+	"github.com/gravenio/graven/volume/manage/adoption"
 	"github.com/gravenio/graven/volume/objects"
 )
 

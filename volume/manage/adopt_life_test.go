@@ -4,8 +4,8 @@ import (
 	"context"
 	"testing"
 
+	"github.com/gravenio/graven/volume/gateway/serving"
 	"github.com/gravenio/graven/volume/manage"
-	"github.com/gravenio/graven/volume/serving"
 )
 
 func TestAdoptionSparesALivingCluster(t *testing.T) {

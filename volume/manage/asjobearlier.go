@@ -13,12 +13,12 @@ import (
 
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/apicall"
-	"github.com/gravenio/graven/internal/volumes/jobclient"
 	"github.com/gravenio/graven/internal/volumes/jobkind"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume/gateway"
 	"github.com/gravenio/graven/volume/internal/feedback"
-	"github.com/gravenio/graven/volume/internal/gateway"
+	"github.com/gravenio/graven/volume/manage/jobclient"
 )
 
 // stance is what an operation does about an earlier job of its volume that has not ended.

@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume/gateway"
 	"github.com/gravenio/graven/volume/internal/feedback"
-	"github.com/gravenio/graven/volume/internal/gateway"
 )
 
 // asJobs recovers the volume in two jobs: a report, and its confirmation. The caller is asked between

@@ -6,7 +6,7 @@ import (
 	"errors"
 
 	planner "github.com/gravenio/graven/internal/volumes/recovery"
-	"github.com/gravenio/graven/volume/internal/backup"
+	"github.com/gravenio/graven/volume/manage/internal/backup"
 )
 
 // newest returns the backup that a name means, of those that the target has for it. If several sites have written

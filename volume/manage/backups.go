@@ -10,14 +10,14 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/auth/identity"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/network/transfer"
 	"github.com/gravenio/graven/internal/volumes/limits"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/volume/internal/backup"
 	"github.com/gravenio/graven/volume/internal/feedback"
+	"github.com/gravenio/graven/volume/manage/internal/backup"
 )
 
 // reportTime is how long an operation that needs no cluster tries to tell the cluster what it has found.

@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/internal/fault"
-	"github.com/gravenio/graven/internal/socket"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/volume/internal/backup"
-	"github.com/gravenio/graven/volume/nbd"
+	"github.com/gravenio/graven/volume/frontend/nbd"
+	"github.com/gravenio/graven/volume/gateway/socket"
+	"github.com/gravenio/graven/volume/manage/internal/backup"
 )
 
 // serveOutageTime is how long a read of a served backup waits for its target. The kernel's client gives up after 30 s.

@@ -17,9 +17,9 @@ import (
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume"
 	"github.com/gravenio/graven/volume/format"
-	"github.com/gravenio/graven/volume/internal/backup"
-	"github.com/gravenio/graven/volume/internal/gateway"
-	"github.com/gravenio/graven/volume/internal/image"
+	"github.com/gravenio/graven/volume/gateway"
+	"github.com/gravenio/graven/volume/manage/internal/backup"
+	"github.com/gravenio/graven/volume/manage/internal/image"
 )
 
 // site returns a volume with the target. A demotion ends the backups of a site that must stay a primary.

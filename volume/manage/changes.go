@@ -10,7 +10,7 @@ import (
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/volume"
 	"github.com/gravenio/graven/volume/format"
-	"github.com/gravenio/graven/volume/internal/gateway"
+	"github.com/gravenio/graven/volume/gateway"
 )
 
 // storeTime is how long an operation waits for a checkpoint that has a new snapshot.

@@ -15,8 +15,8 @@ import (
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume"
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/gateway"
 	"github.com/gravenio/graven/volume/internal/feedback"
-	"github.com/gravenio/graven/volume/internal/gateway"
 )
 
 const (

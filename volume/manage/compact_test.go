@@ -8,11 +8,11 @@ import (
 
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/apicall"
-	"github.com/gravenio/graven/internal/test/await"
-	testdisk "github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/test/await"
+	testdisk "github.com/gravenio/graven/test/disk"
 	"github.com/gravenio/graven/volume/manage"
 )
 

@@ -6,8 +6,8 @@ import (
 
 	"github.com/gravenio/graven/internal/volumes/spec"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume/gateway"
 	"github.com/gravenio/graven/volume/internal/feedback"
-	"github.com/gravenio/graven/volume/internal/gateway"
 )
 
 func TestRestoreSaysWhyItDoesNotCompress(t *testing.T) {

@@ -13,8 +13,8 @@ import (
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume"
-	"github.com/gravenio/graven/volume/internal/gateway"
-	"github.com/gravenio/graven/volume/internal/image"
+	"github.com/gravenio/graven/volume/gateway"
+	"github.com/gravenio/graven/volume/manage/internal/image"
 )
 
 // clone creates a clone, and makes its disk at once, so that the clone can be served whatever

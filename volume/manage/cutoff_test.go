@@ -8,14 +8,14 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/gravenio/graven/internal/test/await"
-	"github.com/gravenio/graven/internal/test/faultproxy"
-	"github.com/gravenio/graven/internal/test/latewrites"
-	"github.com/gravenio/graven/internal/test/testcluster"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/test/await"
+	"github.com/gravenio/graven/test/faultproxy"
+	"github.com/gravenio/graven/test/latewrites"
+	"github.com/gravenio/graven/test/testcluster"
+	"github.com/gravenio/graven/volume/frontend/nbd"
 	"github.com/gravenio/graven/volume/manage"
-	"github.com/gravenio/graven/volume/nbd"
 )
 
 // The gateway's host reaches the API and keeps its leases, but reaches no other agent's replica.

@@ -12,10 +12,10 @@ import (
 
 	"github.com/gravenio/graven"
 	"github.com/gravenio/graven/internal/apicall"
-	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 	logformat "github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/replog"
+	"github.com/gravenio/graven/test/await"
 	"github.com/gravenio/graven/volume"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/manage"

@@ -8,11 +8,11 @@ import (
 
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
-	"github.com/gravenio/graven/internal/socket"
 	"github.com/gravenio/graven/internal/volumes/description"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/volume/internal/gateway"
+	"github.com/gravenio/graven/volume/gateway"
+	"github.com/gravenio/graven/volume/gateway/socket"
 	"github.com/gravenio/graven/volume/objects"
 )
 

@@ -26,5 +26,5 @@
 //
 // # On the wire
 //
-// See packages openapi, volume/nbd and volume/rbddiff.
+// See packages openapi, volume/frontend/nbd and volume/manage/internal/rbddiff.
 package manage

@@ -14,10 +14,10 @@ import (
 	"github.com/gravenio/graven/internal/network/transfer"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/format"
-	"github.com/gravenio/graven/volume/internal/gateway"
-	"github.com/gravenio/graven/volume/internal/image"
-	"github.com/gravenio/graven/volume/internal/owner"
-	"github.com/gravenio/graven/volume/rbddiff"
+	"github.com/gravenio/graven/volume/gateway"
+	"github.com/gravenio/graven/volume/manage/internal/image"
+	"github.com/gravenio/graven/volume/manage/internal/owner"
+	"github.com/gravenio/graven/volume/manage/internal/rbddiff"
 )
 
 // gatewayDownloads is how many downloads a gateway sends at a time. Each takes about 40 MiB.

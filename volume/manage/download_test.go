@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/apiclient"
-	tools "github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
+	tools "github.com/gravenio/graven/test/disk"
 	"github.com/gravenio/graven/volume/manage"
 )
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/apiclient"
-	"github.com/gravenio/graven/internal/test/miniotest"
+	"github.com/gravenio/graven/test/miniotest"
 	"github.com/gravenio/graven/volume/manage"
 )
 

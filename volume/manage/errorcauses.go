@@ -10,10 +10,10 @@ import (
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/rdmaio"
 	"github.com/gravenio/graven/volume"
-	"github.com/gravenio/graven/volume/internal/gateway"
-	"github.com/gravenio/graven/volume/internal/image"
+	"github.com/gravenio/graven/volume/gateway"
+	"github.com/gravenio/graven/volume/manage/internal/image"
+	"github.com/gravenio/graven/volume/manage/internal/rbddiff"
 	"github.com/gravenio/graven/volume/objects"
-	"github.com/gravenio/graven/volume/rbddiff"
 )
 
 // kindByCause returns the kind for an error that has none, or nil.

@@ -7,15 +7,15 @@ import (
 	"slices"
 
 	"github.com/gravenio/graven/internal/fault"
-	"github.com/gravenio/graven/internal/logopen"
-	"github.com/gravenio/graven/internal/socket"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/replog"
+	"github.com/gravenio/graven/replog/logopen"
 	"github.com/gravenio/graven/volume"
-	"github.com/gravenio/graven/volume/internal/backup"
-	"github.com/gravenio/graven/volume/internal/gateway"
-	"github.com/gravenio/graven/volume/internal/image"
-	"github.com/gravenio/graven/volume/serving"
+	"github.com/gravenio/graven/volume/gateway"
+	"github.com/gravenio/graven/volume/gateway/serving"
+	"github.com/gravenio/graven/volume/gateway/socket"
+	"github.com/gravenio/graven/volume/manage/internal/backup"
+	"github.com/gravenio/graven/volume/manage/internal/image"
 )
 
 // The kinds of errors; test with errors.Is. If a context ends an operation, errors.Is reports the

@@ -6,7 +6,7 @@ import (
 	"path"
 
 	"github.com/gravenio/graven/internal/volumes/targetfile"
-	"github.com/gravenio/graven/volume/internal/backup"
+	"github.com/gravenio/graven/volume/manage/internal/backup"
 )
 
 // EtcdBackups are the backups of one cluster's etcd in a backup target. They need no running cluster.

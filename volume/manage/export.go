@@ -12,10 +12,10 @@ import (
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/frontend/nbd"
 	"github.com/gravenio/graven/volume/internal/feedback"
-	"github.com/gravenio/graven/volume/internal/image"
-	"github.com/gravenio/graven/volume/nbd"
-	"github.com/gravenio/graven/volume/rbddiff"
+	"github.com/gravenio/graven/volume/manage/internal/image"
+	"github.com/gravenio/graven/volume/manage/internal/rbddiff"
 )
 
 // ExportOptions configure [Manager.Export].

@@ -7,9 +7,9 @@ import (
 	"net"
 	"testing"
 
-	"github.com/gravenio/graven/internal/test/testseed"
+	"github.com/gravenio/graven/test/testseed"
+	"github.com/gravenio/graven/volume/frontend/nbd"
 	"github.com/gravenio/graven/volume/manage"
-	"github.com/gravenio/graven/volume/nbd"
 )
 
 // changeAtRandom writes, discards and zeroes parts of a disk, and of the model of its contents.

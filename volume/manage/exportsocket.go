@@ -10,9 +10,9 @@ import (
 
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
-	"github.com/gravenio/graven/internal/socket"
-	"github.com/gravenio/graven/volume/internal/gateway"
-	"github.com/gravenio/graven/volume/nbd"
+	"github.com/gravenio/graven/volume/frontend/nbd"
+	"github.com/gravenio/graven/volume/gateway"
+	"github.com/gravenio/graven/volume/gateway/socket"
 )
 
 // errNoGateway means that no gateway runs on this host, or no longer.

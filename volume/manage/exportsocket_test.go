@@ -6,8 +6,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/gravenio/graven/internal/socket"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume/gateway/socket"
 )
 
 // An export reads from the gateway of its volume: not from that of another cluster's volume of the same name, whichever sockets crashes have left.

@@ -14,9 +14,9 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/apiclient"
-	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/test/await"
 	"github.com/gravenio/graven/volume/manage"
 )
 

@@ -9,8 +9,8 @@ import (
 	"testing/iotest"
 
 	"github.com/gravenio/graven/apiclient"
-	testdisk "github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/openapi"
+	testdisk "github.com/gravenio/graven/test/disk"
 	"github.com/gravenio/graven/volume/manage"
 )
 

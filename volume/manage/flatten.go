@@ -10,8 +10,8 @@ import (
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/volume"
+	"github.com/gravenio/graven/volume/gateway"
 	"github.com/gravenio/graven/volume/internal/feedback"
-	"github.com/gravenio/graven/volume/internal/gateway"
 )
 
 // flattenTidy is how long the copies of a flatten are compacted before the volume is closed.

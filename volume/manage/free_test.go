@@ -3,7 +3,7 @@ package manage_test
 import (
 	"testing"
 
-	"github.com/gravenio/graven/internal/test/await"
+	"github.com/gravenio/graven/test/await"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/manage"
 )

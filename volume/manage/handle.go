@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"github.com/gravenio/graven/internal/fault"
-	"github.com/gravenio/graven/volume/internal/image"
+	"github.com/gravenio/graven/volume/manage/internal/image"
 )
 
 // The units of requests, in bytes.

@@ -5,13 +5,13 @@ import (
 	"context"
 	"errors"
 
-	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/auth/identity"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/network/ports"
 	"github.com/gravenio/graven/internal/volumes/limits"
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/volume/internal/gateway"
+	"github.com/gravenio/graven/volume/gateway"
 )
 
 // HostOptions configure [Manager.Host].

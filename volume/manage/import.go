@@ -9,9 +9,9 @@ import (
 
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/volume/internal/backup"
-	"github.com/gravenio/graven/volume/internal/gateway"
-	"github.com/gravenio/graven/volume/internal/image"
+	"github.com/gravenio/graven/volume/gateway"
+	"github.com/gravenio/graven/volume/manage/internal/backup"
+	"github.com/gravenio/graven/volume/manage/internal/image"
 )
 
 // Image is a file that is copied to a disk: an export, a raw image, or with qemu-img installed a

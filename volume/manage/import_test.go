@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	testdisk "github.com/gravenio/graven/internal/test/disk"
+	testdisk "github.com/gravenio/graven/test/disk"
 	"github.com/gravenio/graven/volume/manage"
 )
 

@@ -11,9 +11,9 @@ import (
 	"github.com/gravenio/graven/internal/volumes/imported"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/volume"
-	"github.com/gravenio/graven/volume/internal/gateway"
-	"github.com/gravenio/graven/volume/internal/image"
-	"github.com/gravenio/graven/volume/rbddiff"
+	"github.com/gravenio/graven/volume/gateway"
+	"github.com/gravenio/graven/volume/manage/internal/image"
+	"github.com/gravenio/graven/volume/manage/internal/rbddiff"
 )
 
 // mayFill returns an error if the volume, whose disk has this size, can't have the disk of the file, or its snapshot.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/gravenio/graven/internal/volumes/imported"
 	"github.com/gravenio/graven/volume"
-	"github.com/gravenio/graven/volume/internal/image"
+	"github.com/gravenio/graven/volume/manage/internal/image"
 )
 
 // clearDisk removes the data that a full import replaces. A volume with snapshots would store its

@@ -12,11 +12,11 @@ import (
 	"github.com/gravenio/graven/internal/volumes/imported"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/volume"
-	"github.com/gravenio/graven/volume/internal/backup"
+	"github.com/gravenio/graven/volume/gateway"
 	"github.com/gravenio/graven/volume/internal/feedback"
-	"github.com/gravenio/graven/volume/internal/gateway"
-	"github.com/gravenio/graven/volume/internal/image"
 	"github.com/gravenio/graven/volume/internal/reserve"
+	"github.com/gravenio/graven/volume/manage/internal/backup"
+	"github.com/gravenio/graven/volume/manage/internal/image"
 )
 
 // importer reads a file into a volume. A volume takes no writes after a rollback or a shrink, so an

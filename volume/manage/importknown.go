@@ -10,9 +10,9 @@ import (
 	"github.com/gravenio/graven/internal/volumes/imported"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/volume"
+	"github.com/gravenio/graven/volume/gateway"
 	"github.com/gravenio/graven/volume/internal/feedback"
-	"github.com/gravenio/graven/volume/internal/gateway"
-	"github.com/gravenio/graven/volume/internal/image"
+	"github.com/gravenio/graven/volume/manage/internal/image"
 )
 
 // restore imports an export whose snapshot the volume has, by a rollback to that snapshot.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/gravenio/graven/internal/test/await"
+	"github.com/gravenio/graven/test/await"
 	"github.com/gravenio/graven/volume/manage"
 )
 

@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/auth/identity"
 	planner "github.com/gravenio/graven/internal/volumes/recovery"
 	"github.com/gravenio/graven/internal/volumes/schedule"
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/volume/internal/backup"
+	"github.com/gravenio/graven/volume/manage/internal/backup"
 )
 
 // maxBackups is how many backups the result of a job lists.

@@ -5,9 +5,9 @@ import (
 	"errors"
 
 	"github.com/gravenio/graven/internal/fault"
-	"github.com/gravenio/graven/internal/volumes/jobclient"
 	"github.com/gravenio/graven/internal/volumes/spec"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume/manage/jobclient"
 )
 
 // JobRequest returns the job that creates a volume with these options; see apiclient.Volumes.Start.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume"
-	"github.com/gravenio/graven/volume/internal/owner"
+	"github.com/gravenio/graven/volume/manage/internal/owner"
 )
 
 // flatten can be repeated: the volume's checkpoint says what is left to copy, and its record says

@@ -8,12 +8,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gravenio/graven/internal/freeze"
 	"github.com/gravenio/graven/internal/volumes/imported"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/gateway/freeze"
 )
 
 // A freeze is an improvement, and its failure never costs a snapshot. A gateway pauses for an ID that says frozen only

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/volume/internal/gateway"
+	"github.com/gravenio/graven/volume/gateway"
 )
 
 func TestLapsedFreezeIsNoFailedThaw(t *testing.T) {

@@ -21,9 +21,9 @@ import (
 	"github.com/gravenio/graven"
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/apicall"
-	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/test/await"
 	"github.com/gravenio/graven/volume/manage"
 )
 

@@ -13,9 +13,9 @@ import (
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/format"
-	"github.com/gravenio/graven/volume/internal/image"
-	"github.com/gravenio/graven/volume/internal/owner"
-	"github.com/gravenio/graven/volume/rbddiff"
+	"github.com/gravenio/graven/volume/manage/internal/image"
+	"github.com/gravenio/graven/volume/manage/internal/owner"
+	"github.com/gravenio/graven/volume/manage/internal/rbddiff"
 )
 
 // importUpload copies an upload to the job's volume. It never gives the job back, because the

@@ -10,8 +10,8 @@ import (
 	"github.com/gravenio/graven/internal/volumes/imported"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume"
-	"github.com/gravenio/graven/volume/internal/gateway"
-	"github.com/gravenio/graven/volume/internal/owner"
+	"github.com/gravenio/graven/volume/gateway"
+	"github.com/gravenio/graven/volume/manage/internal/owner"
 )
 
 // cleanUpUpload frees what an earlier owner of an upload has received, and fails the job. The job's lock

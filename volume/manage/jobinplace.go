@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	planner "github.com/gravenio/graven/internal/volumes/recovery"
-	"github.com/gravenio/graven/volume/internal/backup"
+	"github.com/gravenio/graven/volume/manage/internal/backup"
 )
 
 // beforeRestore begins the name of the snapshot that keeps the former disk.

@@ -9,8 +9,8 @@ import (
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/volumes/jobkind"
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/volume/internal/backup"
-	"github.com/gravenio/graven/volume/internal/owner"
+	"github.com/gravenio/graven/volume/manage/internal/backup"
+	"github.com/gravenio/graven/volume/manage/internal/owner"
 )
 
 const (

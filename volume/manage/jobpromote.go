@@ -6,7 +6,7 @@ import (
 	"time"
 
 	planner "github.com/gravenio/graven/internal/volumes/recovery"
-	"github.com/gravenio/graven/volume/internal/backup"
+	"github.com/gravenio/graven/volume/manage/internal/backup"
 )
 
 func (j *job) promote(ctx context.Context, t *openTarget) (made []*backup.Backup, _ error) {

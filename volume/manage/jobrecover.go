@@ -11,9 +11,9 @@ import (
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume/gateway"
 	"github.com/gravenio/graven/volume/internal/feedback"
-	"github.com/gravenio/graven/volume/internal/gateway"
-	"github.com/gravenio/graven/volume/internal/owner"
+	"github.com/gravenio/graven/volume/manage/internal/owner"
 )
 
 // The losses in the result of a job.

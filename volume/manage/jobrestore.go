@@ -13,7 +13,7 @@ import (
 	planner "github.com/gravenio/graven/internal/volumes/recovery"
 	"github.com/gravenio/graven/internal/volumes/spec"
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/volume/internal/backup"
+	"github.com/gravenio/graven/volume/manage/internal/backup"
 )
 
 // restore creates the job's volume from a backup. The job's lock keeps gateways out until a standby has its role.

@@ -6,8 +6,8 @@ import (
 
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume"
-	"github.com/gravenio/graven/volume/internal/gateway"
-	"github.com/gravenio/graven/volume/internal/owner"
+	"github.com/gravenio/graven/volume/gateway"
+	"github.com/gravenio/graven/volume/manage/internal/owner"
 )
 
 // rewrap can be repeated: each attempt begins with the keys of the newest checkpoint.

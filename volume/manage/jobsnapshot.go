@@ -9,7 +9,7 @@ import (
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/format"
-	"github.com/gravenio/graven/volume/internal/owner"
+	"github.com/gravenio/graven/volume/manage/internal/owner"
 )
 
 // snapshot takes the snapshot with the job's ID, unless an earlier owner has done so.

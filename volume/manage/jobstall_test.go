@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gravenio/graven/internal/test/testport"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/test/testport"
 	"github.com/gravenio/graven/volume/manage"
 )
 

@@ -14,7 +14,7 @@ import (
 	"github.com/gravenio/graven/internal/volumes/targetfile"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/volume/internal/backup"
+	"github.com/gravenio/graven/volume/manage/internal/backup"
 	"github.com/gravenio/graven/volume/objects"
 )
 

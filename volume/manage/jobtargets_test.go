@@ -6,9 +6,9 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/volumes/targetfile"
-	"github.com/gravenio/graven/volume/internal/backup"
+	"github.com/gravenio/graven/test/await"
+	"github.com/gravenio/graven/volume/manage/internal/backup"
 )
 
 // An agent that lacks a target's folder would take jobs from those that have it, and fail.

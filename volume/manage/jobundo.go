@@ -9,7 +9,7 @@ import (
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/volumes/jobkind"
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/volume/internal/owner"
+	"github.com/gravenio/graven/volume/manage/internal/owner"
 )
 
 // restoreUndoTime is how long an owner tries to undo a job, before another owner may try.

@@ -14,10 +14,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/internal/test/await"
-	"github.com/gravenio/graven/internal/test/testcluster"
-	"github.com/gravenio/graven/internal/volumes/masterkey"
+	"github.com/gravenio/graven/internal/auth/masterkey"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/test/await"
+	"github.com/gravenio/graven/test/testcluster"
 	"github.com/gravenio/graven/volume/manage"
 )
 

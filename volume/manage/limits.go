@@ -10,7 +10,7 @@ import (
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume"
 	"github.com/gravenio/graven/volume/format"
-	"github.com/gravenio/graven/volume/internal/gateway"
+	"github.com/gravenio/graven/volume/gateway"
 )
 
 // LimitsChange changes a volume's IOPS, BytesPerSecond and Burst. Nil keeps a value, and zero removes it.

@@ -10,11 +10,11 @@ import (
 	"github.com/gravenio/graven"
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/apicall"
-	"github.com/gravenio/graven/internal/test/await"
-	"github.com/gravenio/graven/internal/test/latewrites"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/test/await"
+	"github.com/gravenio/graven/test/latewrites"
+	"github.com/gravenio/graven/volume/frontend/nbd"
 	"github.com/gravenio/graven/volume/manage"
-	"github.com/gravenio/graven/volume/nbd"
 )
 
 // quota gives the volume a group of its own, with a quota.

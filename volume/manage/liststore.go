@@ -14,9 +14,9 @@ import (
 	"github.com/gravenio/graven/internal/release"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/copies"
-	"github.com/gravenio/graven/volume/internal/adoption"
+	"github.com/gravenio/graven/volume/gateway"
 	"github.com/gravenio/graven/volume/internal/feedback"
-	"github.com/gravenio/graven/volume/internal/gateway"
+	"github.com/gravenio/graven/volume/manage/adoption"
 	"github.com/gravenio/graven/volume/objects"
 )
 

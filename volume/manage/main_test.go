@@ -13,7 +13,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/gravenio/graven"
-	"github.com/gravenio/graven/internal/test/testcluster"
+	"github.com/gravenio/graven/test/testcluster"
 	"github.com/gravenio/graven/volume/manage"
 )
 

@@ -15,8 +15,8 @@ import (
 	"github.com/gravenio/graven/replog"
 	"github.com/gravenio/graven/replog/control"
 	"github.com/gravenio/graven/volume"
+	"github.com/gravenio/graven/volume/gateway"
 	"github.com/gravenio/graven/volume/internal/feedback"
-	"github.com/gravenio/graven/volume/internal/gateway"
 )
 
 // Daemons connects to the daemons of a cluster. *graven.Daemons implements it, and documents the

@@ -5,7 +5,7 @@ import (
 
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/volume/internal/gateway"
+	"github.com/gravenio/graven/volume/gateway"
 )
 
 // MapResult says how a host connects to a mapped volume.

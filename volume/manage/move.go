@@ -18,8 +18,8 @@ import (
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume/gateway"
 	"github.com/gravenio/graven/volume/internal/feedback"
-	"github.com/gravenio/graven/volume/internal/gateway"
 	"github.com/gravenio/graven/volume/objects"
 )
 

@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/internal/apicall"
-	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/test/await"
 	"github.com/gravenio/graven/volume/manage"
 	"github.com/gravenio/graven/volume/objects"
 )

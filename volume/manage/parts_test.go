@@ -9,9 +9,9 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/internal/apicall"
-	"github.com/gravenio/graven/internal/test/await"
-	"github.com/gravenio/graven/internal/test/testcluster"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/test/await"
+	"github.com/gravenio/graven/test/testcluster"
 	"github.com/gravenio/graven/volume/copies"
 	"github.com/gravenio/graven/volume/manage"
 )

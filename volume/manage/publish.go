@@ -10,10 +10,10 @@ import (
 
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
-	"github.com/gravenio/graven/internal/socket"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/volume/internal/gateway"
+	"github.com/gravenio/graven/volume/gateway"
+	"github.com/gravenio/graven/volume/gateway/socket"
 )
 
 // PublishOptions configure [Manager.Publish].

@@ -11,10 +11,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gravenio/graven/internal/test/await"
-	"github.com/gravenio/graven/internal/test/latewrites"
-	"github.com/gravenio/graven/internal/test/testseed"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/test/await"
+	"github.com/gravenio/graven/test/latewrites"
+	"github.com/gravenio/graven/test/testseed"
 	"github.com/gravenio/graven/volume/manage"
 )
 

@@ -4,13 +4,13 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gravenio/graven/internal/test/await"
-	filesystem "github.com/gravenio/graven/internal/test/disk"
-	"github.com/gravenio/graven/internal/test/miniotest"
 	"github.com/gravenio/graven/replog"
+	"github.com/gravenio/graven/test/await"
+	filesystem "github.com/gravenio/graven/test/disk"
+	"github.com/gravenio/graven/test/miniotest"
 	"github.com/gravenio/graven/volume"
+	"github.com/gravenio/graven/volume/copies/mirror"
 	"github.com/gravenio/graven/volume/manage"
-	"github.com/gravenio/graven/volume/mirror"
 )
 
 // statsMonitor keeps the function that returns a volume's state.

@@ -12,10 +12,10 @@ import (
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/copies"
-	"github.com/gravenio/graven/volume/internal/adoption"
+	"github.com/gravenio/graven/volume/gateway"
 	"github.com/gravenio/graven/volume/internal/feedback"
-	"github.com/gravenio/graven/volume/internal/gateway"
-	"github.com/gravenio/graven/volume/move"
+	"github.com/gravenio/graven/volume/internal/move"
+	"github.com/gravenio/graven/volume/manage/adoption"
 	"github.com/gravenio/graven/volume/objects"
 )
 

@@ -12,8 +12,8 @@ import (
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/volume/internal/gateway"
-	"github.com/gravenio/graven/volume/internal/owner"
+	"github.com/gravenio/graven/volume/gateway"
+	"github.com/gravenio/graven/volume/manage/internal/owner"
 )
 
 // LogChange is a change of a volume's log. Zero values change nothing.

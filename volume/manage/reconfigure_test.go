@@ -12,9 +12,9 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/internal/apicall"
-	"github.com/gravenio/graven/internal/test/await"
-	"github.com/gravenio/graven/internal/test/faultproxy"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/test/await"
+	"github.com/gravenio/graven/test/faultproxy"
 	"github.com/gravenio/graven/volume"
 	"github.com/gravenio/graven/volume/manage"
 )

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/internal/fault"
-	"github.com/gravenio/graven/volume/internal/gateway"
+	"github.com/gravenio/graven/volume/gateway"
 )
 
 // Loss names what a recovery is about to give up.

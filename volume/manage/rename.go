@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"github.com/gravenio/graven/internal/apicall"
-	"github.com/gravenio/graven/internal/socket"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume/gateway/socket"
 )
 
 // RenameResult is the result of [Manager.Rename].

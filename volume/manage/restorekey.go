@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/gravenio/graven/volume/internal/backup"
+	"github.com/gravenio/graven/volume/manage/internal/backup"
 )
 
 // lastMasterKey returns the master key that the volume of a backup has now, or had at its last backup. A key counts

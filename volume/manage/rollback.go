@@ -11,7 +11,7 @@ import (
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume"
 	"github.com/gravenio/graven/volume/format"
-	"github.com/gravenio/graven/volume/internal/gateway"
+	"github.com/gravenio/graven/volume/gateway"
 )
 
 // RollbackOptions configure [Manager.Rollback].

@@ -8,14 +8,14 @@ import (
 
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/network/ports"
-	"github.com/gravenio/graven/internal/socket"
 	"github.com/gravenio/graven/internal/volumes/limits"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/replog"
 	"github.com/gravenio/graven/volume"
-	"github.com/gravenio/graven/volume/internal/gateway"
+	"github.com/gravenio/graven/volume/copies/mirror"
+	"github.com/gravenio/graven/volume/gateway"
+	"github.com/gravenio/graven/volume/gateway/socket"
 	"github.com/gravenio/graven/volume/internal/readcache"
-	"github.com/gravenio/graven/volume/mirror"
 )
 
 // Monitor measures a volume while this host has it.

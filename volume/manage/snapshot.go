@@ -13,7 +13,7 @@ import (
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume"
 	"github.com/gravenio/graven/volume/format"
-	"github.com/gravenio/graven/volume/internal/gateway"
+	"github.com/gravenio/graven/volume/gateway"
 )
 
 // SnapshotResult is the result of [Manager.CreateSnapshot] and [Manager.Rollback].

@@ -14,8 +14,8 @@ import (
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume"
 	"github.com/gravenio/graven/volume/format"
-	"github.com/gravenio/graven/volume/internal/gateway"
-	"github.com/gravenio/graven/volume/internal/image"
+	"github.com/gravenio/graven/volume/gateway"
+	"github.com/gravenio/graven/volume/manage/internal/image"
 )
 
 // Snapshot is a snapshot that is open for reading. Make it with [Manager.OpenSnapshot]. It

@@ -8,7 +8,7 @@ import (
 	planner "github.com/gravenio/graven/internal/volumes/recovery"
 	"github.com/gravenio/graven/internal/volumes/schedule"
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/volume/internal/backup"
+	"github.com/gravenio/graven/volume/manage/internal/backup"
 )
 
 // A primary's group and policies change while its standby exists. If the standby can't get them, its job still counts,

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/volume/internal/backup"
+	"github.com/gravenio/graven/volume/manage/internal/backup"
 )
 
 func TestDrillThatTakesSnapshotsInheritsNoPolicy(t *testing.T) {

@@ -8,8 +8,8 @@ import (
 	"testing/iotest"
 
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/volume/gateway/serving"
 	"github.com/gravenio/graven/volume/manage"
-	"github.com/gravenio/graven/volume/serving"
 )
 
 // No gateway serves the disk of an import that was cut off, and the error says what to do.

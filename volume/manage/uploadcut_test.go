@@ -14,8 +14,8 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/apiclient"
-	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/test/await"
 	"github.com/gravenio/graven/volume/manage"
 )
 

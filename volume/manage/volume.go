@@ -9,8 +9,8 @@ import (
 	"sync"
 
 	"github.com/gravenio/graven/internal/fault"
-	"github.com/gravenio/graven/volume/internal/gateway"
-	"github.com/gravenio/graven/volume/nbd"
+	"github.com/gravenio/graven/volume/frontend/nbd"
+	"github.com/gravenio/graven/volume/gateway"
 )
 
 // Volume is a volume that this process has open as its gateway. Make it with [Manager.Open]. It

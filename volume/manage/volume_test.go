@@ -19,8 +19,8 @@ import (
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/replog"
 	"github.com/gravenio/graven/volume"
+	"github.com/gravenio/graven/volume/copies/mirror"
 	"github.com/gravenio/graven/volume/manage"
-	"github.com/gravenio/graven/volume/mirror"
 )
 
 func TestManyGoroutines(t *testing.T) {

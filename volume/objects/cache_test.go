@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/gravenio/graven/internal/files/aio/aiotest"
-	"github.com/gravenio/graven/internal/test/disk"
+	"github.com/gravenio/graven/test/disk"
 )
 
 // streamed stores an object in a stream, in a folder on a file system of its own.

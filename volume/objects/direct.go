@@ -5,8 +5,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/gravenio/graven/volume/internal/direct"
-	"github.com/gravenio/graven/volume/internal/gather"
+	"github.com/gravenio/graven/volume/objects/direct"
+	"github.com/gravenio/graven/volume/objects/gather"
 )
 
 var (

@@ -7,7 +7,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/gravenio/graven/internal/files/aio/aiotest"
-	"github.com/gravenio/graven/volume/internal/direct"
+	"github.com/gravenio/graven/volume/objects/direct"
 )
 
 func TestShortReadsInOrderUseTheCache(t *testing.T) {

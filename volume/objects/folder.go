@@ -15,8 +15,8 @@ import (
 	lru "github.com/hashicorp/golang-lru/v2"
 	"golang.org/x/sys/unix"
 
-	"github.com/gravenio/graven/volume/internal/direct"
-	"github.com/gravenio/graven/volume/internal/pace"
+	"github.com/gravenio/graven/volume/objects/direct"
+	"github.com/gravenio/graven/volume/objects/pace"
 )
 
 // unfinished is the suffix of files that a Put is writing.

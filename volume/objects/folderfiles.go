@@ -3,7 +3,7 @@ package objects
 import (
 	"golang.org/x/sys/unix"
 
-	"github.com/gravenio/graven/volume/internal/direct"
+	"github.com/gravenio/graven/volume/objects/direct"
 )
 
 // maxFiles is how many objects a folder keeps open for reads, which are 128 GiB of a disk. A process may have several folders, so

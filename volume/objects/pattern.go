@@ -6,7 +6,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/gravenio/graven/volume/internal/direct"
+	"github.com/gravenio/graven/volume/objects/direct"
 )
 
 // The kernel takes a random read next to cached pages for a sequence, and reads ahead. A folder therefore turns the

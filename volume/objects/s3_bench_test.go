@@ -6,7 +6,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/gravenio/graven/internal/test/miniotest"
+	"github.com/gravenio/graven/test/miniotest"
 )
 
 // BenchmarkS3 measures requests to a MinIO server on this host, and the CPU time that they cost the client.

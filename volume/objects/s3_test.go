@@ -28,7 +28,7 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
-	"github.com/gravenio/graven/internal/test/miniotest"
+	"github.com/gravenio/graven/test/miniotest"
 )
 
 // env returns a getenv that knows only these variables.

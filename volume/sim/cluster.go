@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/internal/wait"
+	"github.com/gravenio/graven/volume/copies/mirror"
+	"github.com/gravenio/graven/volume/copies/spread"
 	"github.com/gravenio/graven/volume/format"
-	"github.com/gravenio/graven/volume/internal/spread"
-	"github.com/gravenio/graven/volume/mirror"
 	"github.com/gravenio/graven/volume/objects"
 )
 

@@ -12,7 +12,8 @@
 // what clones need. Clones of snapshots are made, written and deleted; nothing but their own writes may change them. In the end the disk rests, and the
 // store has what it needs and nothing else.
 //
-// In some worlds, the store is a package volume/mirror with copies of each volume on the disks of agents, which run the code of package volume/copies.
+// In some worlds, the store is a package volume/copies/mirror with copies of each volume on the disks of agents, which
+// run the code of package volume/copies.
 // Agents stop, lose their disks or what is on them, are drained, and have objects that rot or vanish without a word. Requests and answers get lost, and requests arrive
 // late, also at the control plane, which has the copies on record, is away at times, and is restored to earlier states. After each such
 // event, a copy that is registered as complete has all that the newest head needs, except for what has vanished there. An incomplete

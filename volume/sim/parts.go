@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/internal/volumes/partid"
+	"github.com/gravenio/graven/volume/copies/mirror"
 	"github.com/gravenio/graven/volume/format"
-	"github.com/gravenio/graven/volume/mirror"
 )
 
 // maxParts keeps worlds short.

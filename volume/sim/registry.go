@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/internal/volumes/partid"
+	"github.com/gravenio/graven/volume/copies/mirror"
 	"github.com/gravenio/graven/volume/format"
-	"github.com/gravenio/graven/volume/mirror"
 )
 
 // copyRecord is a copy as the control plane has it on record.

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/gravenio/graven/internal/test/mutate"
-	"github.com/gravenio/graven/internal/test/testseed"
+	"github.com/gravenio/graven/test/mutate"
+	"github.com/gravenio/graven/test/testseed"
 )
 
 var (

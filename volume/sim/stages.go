@@ -9,8 +9,8 @@ import (
 
 	"github.com/gravenio/graven/volume"
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/move"
 	"github.com/gravenio/graven/volume/internal/staging"
-	"github.com/gravenio/graven/volume/move"
 )
 
 // witness is a gateway's store. It tells the model of the log what the pieces of stages have, because their records don't.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/internal/volumes/partid"
+	"github.com/gravenio/graven/volume/copies/parts"
 	"github.com/gravenio/graven/volume/format"
-	"github.com/gravenio/graven/volume/internal/parts"
 )
 
 // trouble has things happen to the agents, their disks and etcd, until it is stopped. After each, it checks the copies.

@@ -13,8 +13,8 @@ import (
 
 	"github.com/gravenio/graven/internal/volumes/partid"
 	"github.com/gravenio/graven/internal/wait"
+	"github.com/gravenio/graven/volume/copies/mirror"
 	"github.com/gravenio/graven/volume/format"
-	"github.com/gravenio/graven/volume/mirror"
 )
 
 // wire is a gateway's connection to the agents and to the control plane. Requests and answers get lost, and some requests arrive late.

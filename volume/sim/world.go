@@ -13,7 +13,7 @@ import (
 
 	"github.com/gravenio/graven/volume"
 	"github.com/gravenio/graven/volume/format"
-	"github.com/gravenio/graven/volume/move"
+	"github.com/gravenio/graven/volume/internal/move"
 )
 
 const (

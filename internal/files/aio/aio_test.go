@@ -14,8 +14,8 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/gravenio/graven/internal/test/await"
-	"github.com/gravenio/graven/internal/test/disk"
+	"github.com/gravenio/graven/test/await"
+	"github.com/gravenio/graven/test/disk"
 )
 
 func TestMain(m *testing.M) {

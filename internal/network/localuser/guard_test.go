@@ -15,8 +15,8 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/gravenio/graven/internal/test/disk"
-	"github.com/gravenio/graven/internal/test/stranger"
+	"github.com/gravenio/graven/test/disk"
+	"github.com/gravenio/graven/test/stranger"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

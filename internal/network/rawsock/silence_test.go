@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/gravenio/graven/internal/test/await"
+	"github.com/gravenio/graven/test/await"
 )
 
 const testLimit = 300 * time.Millisecond

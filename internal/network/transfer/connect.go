@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/gravenio/graven/grant"
+	"github.com/gravenio/graven/internal/auth/grant"
 	"github.com/gravenio/graven/internal/network/pinnedtls"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gravenio/graven/internal/test/golden"
+	"github.com/gravenio/graven/test/golden"
 )
 
 const root = "../../../"

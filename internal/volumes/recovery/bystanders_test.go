@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/internal/test/mutate"
-	"github.com/gravenio/graven/internal/test/testseed"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/test/mutate"
+	"github.com/gravenio/graven/test/testseed"
 )
 
 // TestBystanders adds to the random histories what must change no volume's verdict: the leftovers of drills, a swap

@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/internal/test/mutate"
-	"github.com/gravenio/graven/internal/test/testseed"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/test/mutate"
+	"github.com/gravenio/graven/test/testseed"
 )
 
 // TestDisorder mixes the facts of several sites and times, as half-finished runs, restored etcds and older releases

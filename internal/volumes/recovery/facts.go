@@ -13,11 +13,11 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/volumes/hostlist"
 	"github.com/gravenio/graven/internal/volumes/imported"
 	"github.com/gravenio/graven/internal/volumes/schedule"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/volume/hostlist"
 )
 
 // The names of the snapshots that a change of roles takes begin with these words.

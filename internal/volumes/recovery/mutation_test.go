@@ -3,7 +3,7 @@ package recovery
 import (
 	"testing"
 
-	"github.com/gravenio/graven/internal/test/mutate"
+	"github.com/gravenio/graven/test/mutate"
 )
 
 func one(rule, file, old, weakened string) mutate.Mutation {

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/auth/identity"
 	"github.com/gravenio/graven/internal/volumes/imported"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/internal/test/mutate"
-	"github.com/gravenio/graven/internal/test/testseed"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/test/mutate"
+	"github.com/gravenio/graven/test/testseed"
 )
 
 // TestSim plans restores, interrupted restores and failovers for random histories. The checker takes groups and names

@@ -10,9 +10,9 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/gravenio/graven/internal/test/mutate"
-	"github.com/gravenio/graven/internal/test/testseed"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/test/mutate"
+	"github.com/gravenio/graven/test/testseed"
 )
 
 // state is a backup in the tree of a disk's states.

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gravenio/graven/internal/test/golden"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/test/golden"
 )
 
 func TestEveryMemberIsAnOption(t *testing.T) {

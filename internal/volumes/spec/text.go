@@ -10,12 +10,12 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/gravenio/graven/internal/auth/masterkey"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/labels"
 	"github.com/gravenio/graven/internal/settings"
 	"github.com/gravenio/graven/internal/volumes/claim"
 	"github.com/gravenio/graven/internal/volumes/limits"
-	"github.com/gravenio/graven/internal/volumes/masterkey"
 	"github.com/gravenio/graven/internal/volumes/schedule"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"

@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/gravenio/graven/store/planner"
+	"github.com/gravenio/graven/store/internal/planner"
 )
 
 const (

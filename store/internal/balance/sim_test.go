@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/gravenio/graven/internal/test/testseed"
-	"github.com/gravenio/graven/store/planner"
+	"github.com/gravenio/graven/store/internal/planner"
+	"github.com/gravenio/graven/test/testseed"
 )
 
 // world has bins in racks and groups. An owner's items are in one group, and in different racks.

@@ -7,8 +7,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/gravenio/graven/grant"
-	"github.com/gravenio/graven/internal/revocation"
+	"github.com/gravenio/graven/internal/auth/grant"
+	"github.com/gravenio/graven/internal/auth/revocation"
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/records"
 	"github.com/gravenio/graven/store/internal/refuse"

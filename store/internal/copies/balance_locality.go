@@ -4,9 +4,9 @@ import (
 	"slices"
 
 	"github.com/gravenio/graven/store/internal/balance"
+	"github.com/gravenio/graven/store/internal/planner"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/view"
-	"github.com/gravenio/graven/store/planner"
 )
 
 const (

@@ -7,13 +7,13 @@ import (
 	"slices"
 
 	"github.com/gravenio/graven/store/internal/balance"
+	"github.com/gravenio/graven/store/internal/planner"
 	"github.com/gravenio/graven/store/internal/records"
 	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
 	"github.com/gravenio/graven/store/internal/view"
 	"github.com/gravenio/graven/store/placement"
-	"github.com/gravenio/graven/store/planner"
 )
 
 // While the task that moves a copy runs, the copy counts as draining, and the set's next copy is placed on the task's

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/gravenio/graven/store/internal/planner"
 	"github.com/gravenio/graven/store/internal/schema"
-	"github.com/gravenio/graven/store/planner"
 )
 
 // MoveWatch finds the moves of copies that have ended.

@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"github.com/gravenio/graven/store/internal/balance"
+	"github.com/gravenio/graven/store/internal/planner"
 	"github.com/gravenio/graven/store/internal/redundancy"
 	"github.com/gravenio/graven/store/internal/schema"
-	"github.com/gravenio/graven/store/planner"
 )
 
 // Misplacements moves the copies that share a failure domain, or whose daemon lacks a required label. It waits

@@ -11,7 +11,7 @@ import (
 )
 
 // A volume's record lists all of its parts whenever the first part has a complete copy. After a restore of etcd, the
-// request that registers such a copy also names the parts. See package volume/internal/spread.
+// request that registers such a copy also names the parts. See package volume/copies/spread.
 
 // VolumePart is a part of a volume on store disks.
 type VolumePart struct {

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	caller "github.com/gravenio/graven/identity"
+	caller "github.com/gravenio/graven/internal/auth/identity"
 	"github.com/gravenio/graven/internal/volumes/partid"
 	"github.com/gravenio/graven/store/internal/records"
 	"github.com/gravenio/graven/store/internal/refuse"

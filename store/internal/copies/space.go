@@ -9,9 +9,9 @@ import (
 	"github.com/gravenio/graven/internal/volumes/headroom"
 	"github.com/gravenio/graven/internal/volumes/partid"
 	"github.com/gravenio/graven/store/internal/balance"
+	"github.com/gravenio/graven/store/internal/planner"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/view"
-	"github.com/gravenio/graven/store/planner"
 )
 
 // Space sums up the store disks, and the volumes on them.

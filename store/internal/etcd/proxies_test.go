@@ -10,7 +10,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/gravenio/graven/internal/test/testport"
+	"github.com/gravenio/graven/test/testport"
 )
 
 func TestRequestOutlastsManyAnswersOfAProxy(t *testing.T) {

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/identity"
-	"github.com/gravenio/graven/internal/test/faultproxy"
+	"github.com/gravenio/graven/internal/auth/identity"
 	"github.com/gravenio/graven/internal/wait"
+	"github.com/gravenio/graven/test/faultproxy"
 )
 
 // A connection outlasts the certificates with which it was made, and the next one uses the renewed files on both sides.

@@ -4,13 +4,13 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/gravenio/graven/internal/volumes/hostlist"
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/records"
 	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
 	"github.com/gravenio/graven/store/internal/view"
-	"github.com/gravenio/graven/volume/hostlist"
 )
 
 // An exclusive job locks its volumes from the transaction that creates it to the transaction that

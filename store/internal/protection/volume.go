@@ -10,7 +10,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	caller "github.com/gravenio/graven/identity"
+	caller "github.com/gravenio/graven/internal/auth/identity"
 	"github.com/gravenio/graven/internal/volumes/claim"
 	"github.com/gravenio/graven/internal/volumes/schedule"
 	"github.com/gravenio/graven/store/internal/jobs"

@@ -9,9 +9,9 @@ import (
 
 	"github.com/google/uuid"
 
-	caller "github.com/gravenio/graven/identity"
+	caller "github.com/gravenio/graven/internal/auth/identity"
 	"github.com/gravenio/graven/internal/network/nvmewire"
-	"github.com/gravenio/graven/internal/published/roster"
+	"github.com/gravenio/graven/internal/volumes/roster"
 	"github.com/gravenio/graven/store/internal/records"
 	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"

@@ -10,13 +10,13 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/gravenio/graven/internal/published/roster"
+	"github.com/gravenio/graven/internal/volumes/hostlist"
+	"github.com/gravenio/graven/internal/volumes/roster"
 	"github.com/gravenio/graven/store/internal/records"
 	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
 	"github.com/gravenio/graven/store/internal/view"
-	"github.com/gravenio/graven/volume/hostlist"
 )
 
 // A publication is part of its volume's record of hosts, so each transaction that compares that record sees it.

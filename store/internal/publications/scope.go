@@ -5,7 +5,7 @@ import (
 	"context"
 	"slices"
 
-	caller "github.com/gravenio/graven/identity"
+	caller "github.com/gravenio/graven/internal/auth/identity"
 )
 
 // Hosting is an agent's assignment to run the gateway of a published volume.

@@ -4,11 +4,11 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/gravenio/graven/internal/volumes/hostlist"
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
 	"github.com/gravenio/graven/store/internal/view"
-	"github.com/gravenio/graven/volume/hostlist"
 )
 
 // Publication returns a copy of the volume's publication. It is nil for a publication from before a restore of etcd.

@@ -6,9 +6,9 @@ import (
 
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/planner"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
-	"github.com/gravenio/graven/store/planner"
 )
 
 // Limits on what a daemon may report.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/gravenio/graven/grant"
-	caller "github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/auth/grant"
+	caller "github.com/gravenio/graven/internal/auth/identity"
 	"github.com/gravenio/graven/internal/words"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/internal/test/testseed"
+	"github.com/gravenio/graven/test/testseed"
 )
 
 func TestDiskChangesGiveTheReport(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/internal/test/golden"
+	"github.com/gravenio/graven/test/golden"
 )
 
 // TestStoredBytes pins the keys and the encoding of every record, with no field set and with all

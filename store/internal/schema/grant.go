@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gravenio/graven/grant"
+	"github.com/gravenio/graven/internal/auth/grant"
 )
 
 // KeyState is the state of a grant key.

@@ -1,8 +1,8 @@
 package schema
 
 import (
-	"github.com/gravenio/graven/internal/published/roster"
-	"github.com/gravenio/graven/volume/hostlist"
+	"github.com/gravenio/graven/internal/volumes/hostlist"
+	"github.com/gravenio/graven/internal/volumes/roster"
 )
 
 // HostsRecord is a volume's list of hosts. A list of an earlier cluster generation is ignored,

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gravenio/graven/volume/hostlist"
+	"github.com/gravenio/graven/internal/volumes/hostlist"
 )
 
 // LogRecord describes a log: its replicas, its epoch, its newest writer and its owner.

@@ -3,7 +3,7 @@ package schema
 import (
 	"time"
 
-	"github.com/gravenio/graven/internal/published/roster"
+	"github.com/gravenio/graven/internal/volumes/roster"
 )
 
 // PublishedVersion is the schema version of a HostsRecord with a publication.

@@ -3,7 +3,7 @@ package schema
 import (
 	"time"
 
-	"github.com/gravenio/graven/store/planner"
+	"github.com/gravenio/graven/store/internal/planner"
 )
 
 // TaskRecord is the record of a task. Its key has the ID.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/google/uuid"
 
-	caller "github.com/gravenio/graven/identity"
+	caller "github.com/gravenio/graven/internal/auth/identity"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/store/internal/schema"
 )

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"time"
 
-	caller "github.com/gravenio/graven/identity"
+	caller "github.com/gravenio/graven/internal/auth/identity"
+	"github.com/gravenio/graven/store/internal/planner"
 	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
-	"github.com/gravenio/graven/store/planner"
 )
 
 // CheckAgent returns an error if the caller is not this daemon. The daemon may have yet to register.

@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/gravenio/graven/grant"
-	"github.com/gravenio/graven/internal/revocation"
+	"github.com/gravenio/graven/internal/auth/grant"
+	"github.com/gravenio/graven/internal/auth/revocation"
 	"github.com/gravenio/graven/store/internal/refuse"
 	"github.com/gravenio/graven/store/internal/schema"
 )

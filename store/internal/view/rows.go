@@ -8,9 +8,9 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/planner"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
-	"github.com/gravenio/graven/store/planner"
 )
 
 // Load decodes a record, and passes it to use.

@@ -5,8 +5,8 @@ import (
 
 	"github.com/tidwall/btree"
 
+	"github.com/gravenio/graven/store/internal/planner"
 	"github.com/gravenio/graven/store/internal/schema"
-	"github.com/gravenio/graven/store/planner"
 )
 
 // Tables holds the decoded records that all subjects share, and their indexes. The view's lock guards it.

@@ -4,9 +4,9 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/planner"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/internal/txn"
-	"github.com/gravenio/graven/store/planner"
 )
 
 // DefaultImbalancePercent is the default of the limit MaxImbalancePercent.

@@ -3,7 +3,7 @@ package fastread
 import (
 	"context"
 
-	"github.com/gravenio/graven/volume/internal/direct"
+	"github.com/gravenio/graven/volume/objects/direct"
 )
 
 // Trier is a disk with shortcuts for small reads.

@@ -9,8 +9,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/layout"
 	"github.com/gravenio/graven/volume/internal/lookup"
-	"github.com/gravenio/graven/volume/layout"
 )
 
 // OfDeleted returns what these clones need of a deleted volume, whose last checkpoint is given.

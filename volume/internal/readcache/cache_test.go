@@ -16,7 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 	"golang.org/x/time/rate"
 
-	"github.com/gravenio/graven/internal/test/await"
+	"github.com/gravenio/graven/test/await"
 	"github.com/gravenio/graven/volume/format"
 )
 

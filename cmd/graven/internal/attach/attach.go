@@ -11,13 +11,13 @@ import (
 	"slices"
 	"time"
 
+	"github.com/gravenio/graven/cluster/systemctl"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/fault"
-	"github.com/gravenio/graven/internal/hosts/systemctl"
-	"github.com/gravenio/graven/internal/socket"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/internal/words"
-	"github.com/gravenio/graven/volume/kernel"
+	"github.com/gravenio/graven/volume/frontend/kernel"
+	"github.com/gravenio/graven/volume/gateway/socket"
 )
 
 // attachTime is how long attach and detach wait for the services, which may have to open or store a volume.

@@ -5,9 +5,9 @@ import (
 	"os"
 	"syscall"
 
+	"github.com/gravenio/graven/cluster/systemctl"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/fault"
-	"github.com/gravenio/graven/internal/hosts/systemctl"
 )
 
 // atOnce is for a detach by a service that stops its guests while the host shuts down. systemd would stop the disk's

@@ -8,11 +8,11 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/gravenio/graven/cluster/systemctl"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/files/atomicfile"
-	"github.com/gravenio/graven/internal/hosts/systemctl"
-	"github.com/gravenio/graven/volume/kernel"
+	"github.com/gravenio/graven/volume/frontend/kernel"
 )
 
 // CheckDrivers returns an error unless the list names drivers of the kernel.

@@ -10,10 +10,10 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/gravenio/graven/cluster/systemctl"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
-	"github.com/gravenio/graven/internal/hosts/systemctl"
-	"github.com/gravenio/graven/internal/socket"
-	"github.com/gravenio/graven/volume/kernel"
+	"github.com/gravenio/graven/volume/frontend/kernel"
+	"github.com/gravenio/graven/volume/gateway/socket"
 )
 
 // startKeeper starts a keeper that outlasts this command and its terminal.

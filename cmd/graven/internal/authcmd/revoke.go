@@ -13,14 +13,14 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/gravenio/graven/cluster/machine"
+	"github.com/gravenio/graven/cluster/manager"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
-	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/auth/identity"
+	"github.com/gravenio/graven/internal/auth/revocation"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/files/atomicfile"
 	"github.com/gravenio/graven/internal/files/smallfile"
-	"github.com/gravenio/graven/internal/hosts/machine"
-	"github.com/gravenio/graven/internal/hosts/manager"
-	"github.com/gravenio/graven/internal/revocation"
 	"github.com/gravenio/graven/internal/wait"
 )
 

@@ -8,9 +8,9 @@ import (
 	"sync/atomic"
 
 	"github.com/gravenio/graven/apiclient"
-	"github.com/gravenio/graven/internal/volumes/jobclient"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/manage"
+	"github.com/gravenio/graven/volume/manage/jobclient"
 )
 
 // guest has the items of one group.

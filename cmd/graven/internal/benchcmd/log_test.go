@@ -13,9 +13,9 @@ import (
 	"github.com/gravenio/graven/agent"
 	"github.com/gravenio/graven/cmd/graven/internal/bench"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
-	"github.com/gravenio/graven/internal/test/e2e"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/rdmaio/verbs"
+	"github.com/gravenio/graven/test/e2e"
 )
 
 // benchPatience bounds a whole benchmark. That is dozens of steps, many of which start a program,

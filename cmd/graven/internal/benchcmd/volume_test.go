@@ -9,8 +9,8 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/bench"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
-	"github.com/gravenio/graven/internal/test/disk"
-	"github.com/gravenio/graven/internal/test/e2e"
+	"github.com/gravenio/graven/test/disk"
+	"github.com/gravenio/graven/test/e2e"
 )
 
 func TestBenchVolumeEndToEnd(t *testing.T) {

@@ -9,9 +9,9 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/cmdtest"
 	"github.com/gravenio/graven/cmd/graven/internal/cmdtest/scene"
-	"github.com/gravenio/graven/internal/test/await"
-	"github.com/gravenio/graven/internal/test/golden"
 	"github.com/gravenio/graven/store"
+	"github.com/gravenio/graven/test/await"
+	"github.com/gravenio/graven/test/golden"
 )
 
 // openLogs creates and opens logs on some daemons.

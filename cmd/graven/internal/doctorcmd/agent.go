@@ -15,7 +15,7 @@ import (
 	"github.com/gravenio/graven/cmd/graven/internal/poolcmd"
 	"github.com/gravenio/graven/cmd/graven/internal/servicecmd"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
-	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/auth/identity"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/pmemlog"
 	"github.com/gravenio/graven/volume/copies"

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
-	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/auth/identity"
 )
 
 // certificate checks a certificate with its key and authority. If host is set, clients connect to

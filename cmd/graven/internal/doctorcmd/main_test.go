@@ -3,7 +3,7 @@ package doctorcmd
 import (
 	"testing"
 
-	"github.com/gravenio/graven/internal/test/e2e"
+	"github.com/gravenio/graven/test/e2e"
 )
 
 func TestMain(m *testing.M) { e2e.Main(m, nil) }

@@ -3,7 +3,7 @@ package doctorcmd
 import (
 	"testing"
 
-	"github.com/gravenio/graven/internal/volumes/masterkey"
+	"github.com/gravenio/graven/internal/auth/masterkey"
 )
 
 func TestKeyBesideTheData(t *testing.T) {

@@ -16,7 +16,7 @@ import (
 	"strings"
 
 	"github.com/gravenio/graven/cmd/graven/internal/servicecmd"
-	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/auth/identity"
 	"github.com/gravenio/graven/internal/files/textfile"
 	"github.com/gravenio/graven/internal/settings"
 	"github.com/gravenio/graven/internal/words"

@@ -6,11 +6,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/gravenio/graven/cluster/machine"
+	"github.com/gravenio/graven/cluster/manager"
 	"github.com/gravenio/graven/cmd/graven/internal/clustercmd"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
-	"github.com/gravenio/graven/identity"
-	"github.com/gravenio/graven/internal/hosts/machine"
-	"github.com/gravenio/graven/internal/hosts/manager"
+	"github.com/gravenio/graven/internal/auth/identity"
 	"github.com/gravenio/graven/internal/settings"
 	"github.com/gravenio/graven/openapi"
 )

@@ -13,15 +13,15 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/gravenio/graven/cluster/hosttest"
+	"github.com/gravenio/graven/cluster/machine"
 	"github.com/gravenio/graven/cmd/graven/internal/clustercmd"
 	"github.com/gravenio/graven/cmd/graven/internal/cmdtest"
 	"github.com/gravenio/graven/cmd/graven/internal/servicecmd"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
-	"github.com/gravenio/graven/internal/hosts/hosttest"
-	"github.com/gravenio/graven/internal/hosts/machine"
-	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/volumes/targetfile"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/test/await"
 )
 
 func TestMain(m *testing.M) {

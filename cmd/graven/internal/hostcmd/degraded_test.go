@@ -17,15 +17,15 @@ import (
 	spec "github.com/container-storage-interface/spec/lib/go/csi"
 
 	"github.com/gravenio/graven"
-	"github.com/gravenio/graven/csi"
-	"github.com/gravenio/graven/internal/hosts/hosttest"
-	"github.com/gravenio/graven/internal/hosts/machine"
-	"github.com/gravenio/graven/internal/test/await"
-	"github.com/gravenio/graven/internal/test/browser"
-	"github.com/gravenio/graven/internal/test/testseed"
+	"github.com/gravenio/graven/cluster/hosttest"
+	"github.com/gravenio/graven/cluster/machine"
 	"github.com/gravenio/graven/internal/volumes/targetfile"
 	"github.com/gravenio/graven/internal/wait"
+	"github.com/gravenio/graven/kubernetes/csi"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/test/await"
+	"github.com/gravenio/graven/test/browser"
+	"github.com/gravenio/graven/test/testseed"
 	"github.com/gravenio/graven/volume/manage"
 )
 

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/gravenio/graven/internal/hosts/machine"
-	"github.com/gravenio/graven/internal/test/await"
+	"github.com/gravenio/graven/cluster/machine"
+	"github.com/gravenio/graven/test/await"
 )
 
 var randomRounds = flag.Int("rounds", 1, "how often TestRandomLife takes each of its steps")

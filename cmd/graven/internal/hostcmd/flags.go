@@ -11,11 +11,11 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/gravenio/graven/cluster/machine"
+	"github.com/gravenio/graven/cluster/manager"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/files/textfile"
-	"github.com/gravenio/graven/internal/hosts/machine"
-	"github.com/gravenio/graven/internal/hosts/manager"
 	"github.com/gravenio/graven/internal/labels"
 	"github.com/gravenio/graven/internal/words"
 )

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gravenio/graven/cluster/machine"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/fault"
-	"github.com/gravenio/graven/internal/hosts/machine"
 )
 
 func TestHostWithSeveralAddressesAsks(t *testing.T) {

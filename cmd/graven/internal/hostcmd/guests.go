@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gravenio/graven/cluster/manager"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
-	"github.com/gravenio/graven/internal/hosts/manager"
 	"github.com/gravenio/graven/openapi"
 )
 

@@ -4,7 +4,7 @@ import (
 	"net/netip"
 	"testing"
 
-	"github.com/gravenio/graven/internal/hosts/manager"
+	"github.com/gravenio/graven/cluster/manager"
 	"github.com/gravenio/graven/openapi"
 )
 

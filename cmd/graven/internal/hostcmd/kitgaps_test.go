@@ -7,11 +7,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gravenio/graven/cluster/hosttest"
+	"github.com/gravenio/graven/cluster/manager"
 	"github.com/gravenio/graven/cmd/graven/internal/backupcmd"
 	"github.com/gravenio/graven/cmd/graven/internal/cmdtest"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
-	"github.com/gravenio/graven/internal/hosts/hosttest"
-	"github.com/gravenio/graven/internal/hosts/manager"
 	"github.com/gravenio/graven/internal/volumes/targetfile"
 	"github.com/gravenio/graven/openapi"
 )

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gravenio/graven/internal/hosts/hosttest"
+	"github.com/gravenio/graven/cluster/hosttest"
 	"github.com/gravenio/graven/internal/volumes/targetfile"
 )
 

@@ -9,9 +9,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/gravenio/graven/cluster/manager"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
-	"github.com/gravenio/graven/internal/hosts/manager"
 	"github.com/gravenio/graven/internal/release"
 	"github.com/gravenio/graven/internal/volumes/limits"
 	"github.com/gravenio/graven/openapi"

@@ -9,13 +9,13 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/gravenio/graven/cluster/machine"
+	"github.com/gravenio/graven/cluster/manager"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/auth/masterkey"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/files/smallfile"
-	"github.com/gravenio/graven/internal/hosts/machine"
-	"github.com/gravenio/graven/internal/hosts/manager"
-	"github.com/gravenio/graven/internal/volumes/masterkey"
 	"github.com/gravenio/graven/openapi"
 )
 

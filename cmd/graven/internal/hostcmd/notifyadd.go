@@ -11,14 +11,14 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/gravenio/graven/cluster/manager"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/files/smallfile"
 	"github.com/gravenio/graven/internal/files/textfile"
-	"github.com/gravenio/graven/internal/hosts/manager"
-	"github.com/gravenio/graven/internal/notify"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/server/notify"
 )
 
 // destinationPlace is a folder with destinations, or else the members of this host's cluster.

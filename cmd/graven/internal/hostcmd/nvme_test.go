@@ -6,10 +6,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gravenio/graven/cluster/hosttest"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
-	"github.com/gravenio/graven/internal/hosts/hosttest"
-	"github.com/gravenio/graven/internal/test/await"
-	"github.com/gravenio/graven/internal/test/nvmehost"
+	"github.com/gravenio/graven/test/await"
+	"github.com/gravenio/graven/test/nvmehost"
 )
 
 // A mapping needs a gateway's process, so the walk of the pages on volumes tries --nvme off beside a mapping.

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gravenio/graven/cluster/manager"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
-	"github.com/gravenio/graven/internal/hosts/manager"
 	"github.com/gravenio/graven/openapi"
 )
 

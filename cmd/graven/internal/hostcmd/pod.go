@@ -14,13 +14,13 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/gravenio/graven/cluster/machine"
+	"github.com/gravenio/graven/cluster/manager"
+	"github.com/gravenio/graven/cluster/systemctl"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/fault"
-	"github.com/gravenio/graven/internal/hosts/machine"
-	"github.com/gravenio/graven/internal/hosts/manager"
-	"github.com/gravenio/graven/internal/hosts/systemctl"
-	"github.com/gravenio/graven/internal/kube"
-	"github.com/gravenio/graven/internal/kube/hostpod"
+	"github.com/gravenio/graven/kubernetes/hostpod"
+	"github.com/gravenio/graven/kubernetes/kube"
 	"github.com/gravenio/graven/openapi"
 )
 

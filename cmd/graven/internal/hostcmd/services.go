@@ -3,9 +3,9 @@ package hostcmd
 import (
 	"github.com/spf13/cobra"
 
+	"github.com/gravenio/graven/cluster/machine"
+	"github.com/gravenio/graven/cluster/manager"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
-	"github.com/gravenio/graven/internal/hosts/machine"
-	"github.com/gravenio/graven/internal/hosts/manager"
 )
 
 // NewManager returns the command `graven manager`, for the machine that find returns.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gravenio/graven/cluster/systemctl"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
-	"github.com/gravenio/graven/internal/hosts/systemctl"
 )
 
 // The manual's commands for systemd reach the supervisor of a pod.

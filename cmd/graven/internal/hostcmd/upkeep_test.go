@@ -14,14 +14,14 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/gravenio/graven/cluster/hosttest"
+	"github.com/gravenio/graven/cluster/machine"
 	"github.com/gravenio/graven/cmd/graven/internal/cmdtest"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/cmd/graven/internal/volumecmd"
-	"github.com/gravenio/graven/internal/hosts/hosttest"
-	"github.com/gravenio/graven/internal/hosts/machine"
-	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/test/await"
 )
 
 // upkeepSite is three hosts, of which h3 has no store disk. The volume v1 has the snapshot s with data.

@@ -15,6 +15,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gravenio/graven/cluster/hosttest"
+	"github.com/gravenio/graven/cluster/machine"
+	"github.com/gravenio/graven/cluster/manager"
 	"github.com/gravenio/graven/cmd/graven/internal/backupcmd"
 	"github.com/gravenio/graven/cmd/graven/internal/clustercmd"
 	"github.com/gravenio/graven/cmd/graven/internal/cmdtest"
@@ -22,12 +25,9 @@ import (
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/cmd/graven/internal/volumecmd"
 	"github.com/gravenio/graven/internal/apicall"
-	"github.com/gravenio/graven/internal/hosts/hosttest"
-	"github.com/gravenio/graven/internal/hosts/machine"
-	"github.com/gravenio/graven/internal/hosts/manager"
-	"github.com/gravenio/graven/internal/test/await"
-	"github.com/gravenio/graven/internal/test/testseed"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/test/await"
+	"github.com/gravenio/graven/test/testseed"
 )
 
 // world is a cluster with the volume v, and an operator who follows the hints.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/fault"
-	"github.com/gravenio/graven/internal/freeze"
+	"github.com/gravenio/graven/volume/gateway/freeze"
 )
 
 // NewFreezer returns the command `graven freezer`.

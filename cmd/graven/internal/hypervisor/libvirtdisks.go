@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/gravenio/graven/internal/socket"
+	"github.com/gravenio/graven/volume/gateway/socket"
 )
 
 // DomainDisks are the volumes that a domain uses at the sockets of their units.

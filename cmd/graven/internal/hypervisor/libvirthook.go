@@ -20,9 +20,9 @@ import (
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/files/smallfile"
 	"github.com/gravenio/graven/internal/settings"
-	"github.com/gravenio/graven/internal/socket"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume/gateway/socket"
 )
 
 const (

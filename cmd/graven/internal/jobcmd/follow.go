@@ -9,10 +9,10 @@ import (
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/fault"
-	"github.com/gravenio/graven/internal/volumes/jobclient"
 	"github.com/gravenio/graven/internal/volumes/jobkind"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/manage"
+	"github.com/gravenio/graven/volume/manage/jobclient"
 )
 
 // Start creates a job, with If-Match if the job is exclusive. It does not wait.

@@ -13,11 +13,11 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/fault"
-	"github.com/gravenio/graven/internal/logopen"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/rdmaio"
 	"github.com/gravenio/graven/rdmaio/verbs"
 	"github.com/gravenio/graven/replog"
+	"github.com/gravenio/graven/replog/logopen"
 )
 
 // maxDepth bounds --depth of `log append`.

@@ -13,12 +13,12 @@ import (
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
-	"github.com/gravenio/graven/internal/logopen"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/rdmaio/verbs"
 	"github.com/gravenio/graven/replog"
 	"github.com/gravenio/graven/replog/control"
+	"github.com/gravenio/graven/replog/logopen"
 )
 
 func newLogRead(a *ui.App) *cobra.Command {

@@ -12,12 +12,12 @@ import (
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
-	"github.com/gravenio/graven/internal/logopen"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/rdmaio/verbs"
 	"github.com/gravenio/graven/replog"
 	"github.com/gravenio/graven/replog/core"
+	"github.com/gravenio/graven/replog/logopen"
 )
 
 // recoverFlags are the flags of `log recover`.

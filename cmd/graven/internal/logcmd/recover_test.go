@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
-	"github.com/gravenio/graven/internal/logopen"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/replog/core"
+	"github.com/gravenio/graven/replog/logopen"
 )
 
 var (

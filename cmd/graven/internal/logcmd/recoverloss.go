@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
-	"github.com/gravenio/graven/internal/logopen"
 	"github.com/gravenio/graven/replog/control"
 	"github.com/gravenio/graven/replog/core"
+	"github.com/gravenio/graven/replog/logopen"
 )
 
 // lossQuestion asks the user whether to give up data.

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/internal/apicall"
-	"github.com/gravenio/graven/internal/logopen"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/replog/logopen"
 )
 
 // names maps replica IDs to daemons, for the notes and the result of a recovery, which also name

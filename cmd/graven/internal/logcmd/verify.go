@@ -10,10 +10,10 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/fault"
-	"github.com/gravenio/graven/internal/logopen"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/rdmaio/verbs"
 	"github.com/gravenio/graven/replog"
+	"github.com/gravenio/graven/replog/logopen"
 )
 
 func newLogVerify(a *ui.App) *cobra.Command {

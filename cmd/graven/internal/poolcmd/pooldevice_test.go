@@ -10,7 +10,7 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/cmdtest"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
-	"github.com/gravenio/graven/internal/test/disk"
+	"github.com/gravenio/graven/test/disk"
 )
 
 // TestPoolFormatOnADevice: what is on a device is overwritten only when that is

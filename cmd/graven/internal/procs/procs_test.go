@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/internal/test/await"
+	"github.com/gravenio/graven/test/await"
 )
 
 func TestPolicy(t *testing.T) {

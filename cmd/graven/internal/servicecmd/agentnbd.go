@@ -10,10 +10,10 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/gravenio/graven/agent/publisher"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/network/ports"
-	"github.com/gravenio/graven/internal/published/agentside"
 	"github.com/gravenio/graven/internal/volumes/limits"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/rdmaio/verbs"
@@ -101,7 +101,7 @@ func (fl *AgentFlags) publisher(
 		return nil, err
 	}
 	return func(ctx context.Context, daemonID string) (err error) {
-		o := agentside.Options{DaemonID: daemonID, NVMe: fl.followNVMe(a), NVMeCounts: &metrics.counts, Logger: log}
+		o := publisher.Options{DaemonID: daemonID, NVMe: fl.followNVMe(a), NVMeCounts: &metrics.counts, Logger: log}
 		if o.API, err = a.Client(); err != nil {
 			return err
 		}
@@ -117,7 +117,7 @@ func (fl *AgentFlags) publisher(
 		o.Announce = openapi.ProxyAnnouncement{
 			Proxy: openapi.Proxy{Address: net.JoinHostPort(fl.nbdHost(), port), TLS: o.TLS != nil}, Gateways: fl.nbd.gateways, Stores: agent.StoreURLs(),
 		}
-		o.Gateway = func(ctx context.Context, as agentside.Assignment) error {
+		o.Gateway = func(ctx context.Context, as publisher.Assignment) error {
 			order := hostedOrder{Level: fl.level, Via: fl.nbd.via, Spin: fl.spin, NoDeferral: fl.nbd.noDeferral}
 			order.Options = manage.HostOptions{
 				Agent: agent, VolumeID: as.VolumeID, EntryID: as.EntryID, Socket: as.Socket, Listen: fl.nbd.gatewayListen, TLS: o.TLS != nil,
@@ -127,6 +127,6 @@ func (fl *AgentFlags) publisher(
 			return runHosted(ctx, a, order)
 		}
 		log.Info("serving published volumes over NBD", "addr", o.Announce.Proxy.Address)
-		return agentside.Run(ctx, o)
+		return publisher.Run(ctx, o)
 	}, fl.checkNBD(a)
 }

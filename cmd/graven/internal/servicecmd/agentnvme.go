@@ -6,9 +6,9 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/gravenio/graven/agent/publisher"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/fault"
-	"github.com/gravenio/graven/internal/published/agentside"
 	"github.com/gravenio/graven/internal/settings"
 )
 
@@ -21,7 +21,7 @@ const (
 )
 
 // parseNVMe reads a value of --nvme-listen. Discovery can name only IP addresses.
-func (fl *AgentFlags) parseNVMe(text string, secured bool) (none agentside.NVMe, _ error) {
+func (fl *AgentFlags) parseNVMe(text string, secured bool) (none publisher.NVMe, _ error) {
 	host, port := splitAddress(text, nvmePort)
 	switch on, err := settings.ParseBool(host); {
 	case strings.TrimSpace(text) == "", err == nil && !on:
@@ -38,7 +38,7 @@ func (fl *AgentFlags) parseNVMe(text string, secured bool) (none agentside.NVMe,
 		return none, fault.Invalidf("--nvme-listen is %.80q: must be an IP address, with or without a port, such as "+
 			"10.0.0.1:%s", text, nvmePort)
 	}
-	at := agentside.NVMe{Listen: net.JoinHostPort(host, port)}
+	at := publisher.NVMe{Listen: net.JoinHostPort(host, port)}
 	if host == "" || ip.IsUnspecified() {
 		if at.Advertise, notIP = netip.ParseAddr(fl.ownHost()); notIP != nil {
 			return none, fault.Invalidf("--nvme-listen is %.80q: name the one IP address at which hosts connect", text)
@@ -59,11 +59,11 @@ func (fl *AgentFlags) ownHost() string {
 }
 
 // followNVMe returns a function that reads the present value of --nvme-listen.
-func (fl *AgentFlags) followNVMe(a *ui.App) func() (agentside.NVMe, error) {
-	return func() (agentside.NVMe, error) {
+func (fl *AgentFlags) followNVMe(a *ui.App) func() (publisher.NVMe, error) {
+	return func() (publisher.NVMe, error) {
 		text, err := a.PresentSetting(nvmeSetting, fl.nbd.nvme)
 		if err != nil {
-			return agentside.NVMe{}, err
+			return publisher.NVMe{}, err
 		}
 		return fl.parseNVMe(text, a.Files.Cert != "")
 	}

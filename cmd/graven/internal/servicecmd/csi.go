@@ -17,14 +17,14 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/gravenio/graven/cluster/systemctl"
 	"github.com/gravenio/graven/cmd/graven/internal/attach"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
-	"github.com/gravenio/graven/csi"
 	"github.com/gravenio/graven/internal/fault"
-	"github.com/gravenio/graven/internal/hosts/systemctl"
 	"github.com/gravenio/graven/internal/volumes/limits"
+	"github.com/gravenio/graven/kubernetes/csi"
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/volume/kernel"
+	"github.com/gravenio/graven/volume/frontend/kernel"
 )
 
 // NewCSI returns the command `graven csi`, with further commands for the pods of the Helm chart.

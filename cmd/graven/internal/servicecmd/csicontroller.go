@@ -10,14 +10,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
-	"github.com/gravenio/graven/csi"
 	"github.com/gravenio/graven/internal/fault"
-	"github.com/gravenio/graven/internal/kube"
-	"github.com/gravenio/graven/internal/kube/shares"
-	"github.com/gravenio/graven/internal/logopen"
 	"github.com/gravenio/graven/internal/wait"
+	"github.com/gravenio/graven/kubernetes/csi"
+	"github.com/gravenio/graven/kubernetes/kube"
+	"github.com/gravenio/graven/kubernetes/shares"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/rdmaio/verbs"
+	"github.com/gravenio/graven/replog/logopen"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/manage"
 )

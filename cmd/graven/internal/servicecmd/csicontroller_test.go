@@ -16,10 +16,10 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/cmdtest"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
-	"github.com/gravenio/graven/internal/test/await"
-	"github.com/gravenio/graven/internal/test/testport"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/test/await"
+	"github.com/gravenio/graven/test/testport"
 )
 
 // kubelet updates the Secret's files in a running pod, but not its variables.

@@ -20,7 +20,7 @@ import (
 	"github.com/gravenio/graven/agent"
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
-	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/auth/identity"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/server"

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/cmd/graven/internal/authcmd"
-	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/auth/identity"
 	"github.com/gravenio/graven/internal/files/smallfile"
 )
 

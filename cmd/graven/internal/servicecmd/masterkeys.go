@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/gravenio/graven/internal/volumes/masterkey"
+	"github.com/gravenio/graven/internal/auth/masterkey"
 	"github.com/gravenio/graven/server"
 )
 

@@ -3,7 +3,7 @@ package servicecmd
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/gravenio/graven/internal/published/nvmetarget"
+	"github.com/gravenio/graven/volume/frontend/nvmetarget"
 )
 
 // NVMeMetrics exports the counts of an agent's target. The volumes' gateways count the hosts' commands.

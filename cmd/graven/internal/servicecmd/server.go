@@ -17,12 +17,12 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
-	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/auth/identity"
+	"github.com/gravenio/graven/internal/auth/masterkey"
 	"github.com/gravenio/graven/internal/fault"
-	"github.com/gravenio/graven/internal/notify"
 	"github.com/gravenio/graven/internal/release"
-	"github.com/gravenio/graven/internal/volumes/masterkey"
 	"github.com/gravenio/graven/server"
+	"github.com/gravenio/graven/server/notify"
 	"github.com/gravenio/graven/store"
 	"github.com/gravenio/graven/volume/objects"
 )

@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/gravenio/graven/apiclient"
-	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/auth/identity"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/files/smallfile"
 	"github.com/gravenio/graven/internal/files/textfile"

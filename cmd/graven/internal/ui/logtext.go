@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/gravenio/graven/internal/logopen"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/replog/logopen"
 )
 
 // ReplicaText lists the daemons of the replicas, and marks learners and deficient replicas.

@@ -11,7 +11,7 @@ import (
 	"slices"
 
 	"github.com/gravenio/graven/apiclient"
-	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/auth/identity"
 )
 
 // NoAnswerHint returns what to do when no API server has answered, by the cause.

@@ -6,9 +6,9 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/gravenio/graven/internal/logopen"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/replog"
+	"github.com/gravenio/graven/replog/logopen"
 )
 
 // DefaultReplaceAfter leaves a machine the minutes that a restart takes.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/apicall"
-	"github.com/gravenio/graven/internal/test/e2e"
+	"github.com/gravenio/graven/test/e2e"
 )
 
 // tunnels is a proxy that passes connections on.

@@ -5,8 +5,8 @@ import (
 	"log/slog"
 	"syscall"
 
-	"github.com/gravenio/graven/internal/hosts/supervisor"
-	"github.com/gravenio/graven/internal/hosts/systemctl"
+	"github.com/gravenio/graven/cluster/systemctl"
+	"github.com/gravenio/graven/kubernetes/supervisor"
 )
 
 // Supervise runs a pod's units until lifetime ends; signals ends with a signal. The services inherit

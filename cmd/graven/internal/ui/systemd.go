@@ -8,7 +8,7 @@ import (
 
 	"github.com/coreos/go-systemd/v22/daemon"
 
-	"github.com/gravenio/graven/internal/hosts/systemctl"
+	"github.com/gravenio/graven/cluster/systemctl"
 )
 
 // Systemctl runs systemctl for the unit of a volume's gateway.

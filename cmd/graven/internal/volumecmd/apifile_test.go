@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/cmd/graven/internal/cmdtest"
-	"github.com/gravenio/graven/internal/test/testport"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/test/testport"
 )
 
 // `graven csi gateways` sets the variable, since the API's servers can move while a gateway runs.

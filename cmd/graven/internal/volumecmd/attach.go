@@ -10,7 +10,7 @@ import (
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/volume/kernel"
+	"github.com/gravenio/graven/volume/frontend/kernel"
 )
 
 func newAttach(a *ui.App) *cobra.Command {

@@ -9,9 +9,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
-	"github.com/gravenio/graven/internal/kube"
 	"github.com/gravenio/graven/internal/volumes/claim"
 	"github.com/gravenio/graven/internal/volumes/schedule"
+	"github.com/gravenio/graven/kubernetes/kube"
 	"github.com/gravenio/graven/openapi"
 )
 

@@ -14,11 +14,11 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/internal/apicall"
-	"github.com/gravenio/graven/internal/freeze"
-	"github.com/gravenio/graven/internal/test/await"
-	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/test/await"
+	"github.com/gravenio/graven/test/disk"
+	"github.com/gravenio/graven/volume/gateway/freeze"
 	"github.com/gravenio/graven/volume/manage"
 )
 
@@ -37,7 +37,7 @@ func newFreezingSite(t *testing.T) *freezingSite {
 	s := &freezingSite{site: newSite(t, nil), t: t, dir: dir}
 	s.ok(nil, err)
 	t.Cleanup(func() { s.ok(nil, os.RemoveAll(dir)) })
-	hook, _ := filepath.Abs("../../../../internal/freeze/testdata/hook")
+	hook, _ := filepath.Abs("../../../../volume/gateway/freeze/testdata/hook")
 	s.ok(nil, os.Mkdir(dir+"/hooks", 0o700))
 	s.ok(nil, os.Symlink(hook, dir+"/hooks/test"))
 	s.startFreezer()

@@ -9,10 +9,10 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/cmdtest"
 	"github.com/gravenio/graven/cmd/graven/internal/cmdtest/scene"
-	"github.com/gravenio/graven/internal/test/golden"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/store"
 	"github.com/gravenio/graven/store/history"
+	"github.com/gravenio/graven/test/golden"
 )
 
 // busyScene has the guests db and web, and the idle volume archive.

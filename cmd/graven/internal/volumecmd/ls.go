@@ -17,7 +17,7 @@ import (
 	"github.com/gravenio/graven/internal/volumes/volumeorder"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/volume/control"
+	"github.com/gravenio/graven/volume/gateway/control"
 )
 
 func newLs(a *ui.App) *cobra.Command {

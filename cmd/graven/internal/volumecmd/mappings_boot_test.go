@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/test/disk"
 )
 
 // nvme-cli 2 takes a key only from its command line, and ignores one in discovery.conf. Linux never repeats a first

@@ -17,7 +17,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/gravenio/graven/cmd/graven/internal/cmdtest"
-	"github.com/gravenio/graven/internal/test/disk"
+	"github.com/gravenio/graven/test/disk"
 )
 
 // One operator wants to see the host's lines, while another one unmaps the volume.

@@ -15,10 +15,10 @@ import (
 
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/network/nvmewire"
-	"github.com/gravenio/graven/internal/test/await"
-	"github.com/gravenio/graven/internal/test/nvmehost"
-	"github.com/gravenio/graven/internal/test/testcluster"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/test/await"
+	"github.com/gravenio/graven/test/nvmehost"
+	"github.com/gravenio/graven/test/testcluster"
 	"github.com/gravenio/graven/volume/manage"
 )
 

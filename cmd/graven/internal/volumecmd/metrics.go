@@ -9,8 +9,8 @@ import (
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/replog"
 	"github.com/gravenio/graven/volume"
+	"github.com/gravenio/graven/volume/copies/mirror"
 	"github.com/gravenio/graven/volume/manage"
-	"github.com/gravenio/graven/volume/mirror"
 )
 
 // currentMetrics are the metrics of the volume while it is open.

@@ -5,9 +5,9 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/fault"
-	"github.com/gravenio/graven/internal/volumes/jobclient"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/rdmaio/verbs"
+	"github.com/gravenio/graven/volume/manage/jobclient"
 )
 
 func newMove(a *ui.App) *cobra.Command {

@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
-	"github.com/gravenio/graven/internal/socket"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume/gateway/socket"
 	"github.com/gravenio/graven/volume/manage"
 )
 

@@ -13,11 +13,11 @@ import (
 	"github.com/gravenio/graven/cmd/graven/internal/backupcmd"
 	"github.com/gravenio/graven/cmd/graven/internal/cmdtest"
 	"github.com/gravenio/graven/internal/apicall"
-	"github.com/gravenio/graven/internal/test/await"
-	"github.com/gravenio/graven/internal/test/disk"
-	"github.com/gravenio/graven/internal/test/testcluster"
 	"github.com/gravenio/graven/internal/volumes/targetfile"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/test/await"
+	"github.com/gravenio/graven/test/disk"
+	"github.com/gravenio/graven/test/testcluster"
 	"github.com/gravenio/graven/volume/manage"
 )
 

@@ -13,13 +13,13 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/fault"
-	"github.com/gravenio/graven/internal/freeze"
 	"github.com/gravenio/graven/internal/network/ports"
 	"github.com/gravenio/graven/internal/settings"
-	"github.com/gravenio/graven/internal/socket"
 	"github.com/gravenio/graven/internal/volumes/limits"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/rdmaio/verbs"
+	"github.com/gravenio/graven/volume/gateway/freeze"
+	"github.com/gravenio/graven/volume/gateway/socket"
 	"github.com/gravenio/graven/volume/manage"
 )
 

@@ -7,8 +7,8 @@ import (
 
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/apicall"
-	"github.com/gravenio/graven/internal/volumes/jobclient"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume/manage/jobclient"
 )
 
 // clusterID returns as much of the ID as lists and errors show.

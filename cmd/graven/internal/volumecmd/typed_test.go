@@ -16,11 +16,11 @@ import (
 
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/cmd/graven/internal/cmdtest"
-	"github.com/gravenio/graven/csi"
 	"github.com/gravenio/graven/internal/apicall"
-	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/volumes/spec"
+	"github.com/gravenio/graven/kubernetes/csi"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/test/await"
 	"github.com/gravenio/graven/volume/manage"
 )
 

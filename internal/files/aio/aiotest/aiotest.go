@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/gravenio/graven/internal/files/aio"
-	"github.com/gravenio/graven/internal/test/disk"
+	"github.com/gravenio/graven/test/disk"
 )
 
 // Dir returns a temporary folder on ext4 or XFS. It skips the test if there is none, or if AIO is refused.

@@ -11,10 +11,10 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
-	"github.com/gravenio/graven/internal/test/controlplane"
 	"github.com/gravenio/graven/server"
 	"github.com/gravenio/graven/store"
-	"github.com/gravenio/graven/volume/control"
+	"github.com/gravenio/graven/test/controlplane"
+	"github.com/gravenio/graven/volume/gateway/control"
 )
 
 // Scene is a control plane whose daemons and gateways the test plays.

@@ -1,9 +1,0 @@
-package commands
-
-import (
-	"testing"
-
-	"github.com/gravenio/graven/internal/test/e2e"
-)
-
-func TestScripts(t *testing.T) { e2e.RunScripts(t, nil) }

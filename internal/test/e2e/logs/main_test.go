@@ -1,9 +1,0 @@
-package logs
-
-import (
-	"testing"
-
-	"github.com/gravenio/graven/internal/test/e2e"
-)
-
-func TestMain(m *testing.M) { e2e.Main(m, nil) }

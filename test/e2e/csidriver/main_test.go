@@ -1,0 +1,9 @@
+package csidriver
+
+import (
+	"testing"
+
+	"github.com/gravenio/graven/test/e2e"
+)
+
+func TestMain(m *testing.M) { e2e.Main(m, map[string]func(){"csi-sanity": csiSanity}) }

@@ -1,0 +1,9 @@
+package volumes
+
+import (
+	"testing"
+
+	"github.com/gravenio/graven/test/e2e"
+)
+
+func TestMain(m *testing.M) { e2e.Main(m, nil) }
