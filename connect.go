@@ -198,7 +198,9 @@ func (c *Config) token() (string, error) {
 		if err != nil {
 			return "", fmt.Errorf("graven: read the token: %w", err)
 		}
-		text = string(textfile.Decode(b))
+		if text, err = textfile.DecodeWord(b); err != nil {
+			return "", fmt.Errorf("graven: read the token in %s: %w", c.TokenFile, err)
+		}
 	}
 	text = textfile.Word(text)
 	if text == "" || strings.ContainsFunc(text, func(r rune) bool { return r <= ' ' || r > '~' }) {

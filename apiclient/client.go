@@ -8,7 +8,6 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/gravenio/graven/openapi"
@@ -22,7 +21,6 @@ type Client struct {
 	own     *renewing // nil if Options.Transport is set
 	servers *servers
 	holds   *holds
-	proxied sync.Map // with DirectFirst, has the hosts that only the proxy has reached
 	api     *openapi.ClientWithResponses
 }
 
@@ -103,7 +101,7 @@ func (c *Client) failOver(r *http.Request) (*http.Response, error) {
 	var answer *http.Response // of a failed server; returned if no other server answers
 	for i, last := 0, len(order)-1; i < len(order); i++ {
 		n := order[i]
-		a := c.attempt(r, n, len(order)-i, i < last)
+		a := c.send(r, n, len(order)-i, i < last)
 		if errors.Is(a.err, errSlowToConnect) && a.harmless {
 			order = append(order, n) // it may only be far away
 			continue
@@ -112,7 +110,7 @@ func (c *Client) failOver(r *http.Request) (*http.Response, error) {
 			if again = withoutUnknown(again, a.response); again == nil {
 				break
 			}
-			a = c.attempt(again, n, len(order)-i, false)
+			a = c.send(again, n, len(order)-i, false)
 		}
 		if a.err != nil && errors.Is(r.Context().Err(), context.Canceled) {
 			return nil, fmt.Errorf("send a request to the API server at %s: %w", c.servers.url(n), context.Cause(r.Context()))

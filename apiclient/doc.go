@@ -36,7 +36,7 @@
 // path, the problem's detail says that the server must be upgraded.
 //
 // Requests go through the proxy that HTTP_PROXY or HTTPS_PROXY names, except to loopback and to
-// the hosts in NO_PROXY. What fails there is a [ProxyError]. See also [Options.DirectFirst].
+// the hosts in NO_PROXY. What fails there is a [ProxyError]. See also [Options.NoProxy].
 //
 // If all servers fail, the client returns the last answer that it received, or a
 // [NoAnswerError] with the reason for each server.

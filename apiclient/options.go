@@ -63,9 +63,9 @@ type Options struct {
 	// servers have moved since its last answer.
 	Current func() []string
 
-	// DirectFirst makes the environment's proxy the second choice, for a server that the client can't connect to. It
-	// suits a service in the cluster, whose proxy is meant for other traffic.
-	DirectFirst bool
+	// NoProxy makes the client ignore the environment's proxy. It suits a service in the cluster, whose proxy is meant
+	// for other traffic.
+	NoProxy bool
 
 	// Logger gets a message at level debug when a server fails; default none.
 	Logger *slog.Logger
@@ -79,7 +79,9 @@ func (o Options) withDefaults() Options {
 	o.StreamIdle = cmp.Or(o.StreamIdle, time.Minute)
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	o.Named = cmp.Or(o.Named, &Named{})
-	if o.proxy == nil {
+	if o.NoProxy {
+		o.proxy = nil
+	} else if o.proxy == nil {
 		o.proxy = http.ProxyFromEnvironment
 	}
 	return o
@@ -88,7 +90,7 @@ func (o Options) withDefaults() Options {
 // transport returns the client's own transport.
 func (o *Options) transport() *http.Transport {
 	return &http.Transport{
-		Proxy:               o.proxyFor,
+		Proxy:               o.proxy,
 		DialContext:         (&net.Dialer{Timeout: o.DialTimeout, KeepAlive: 15 * time.Second}).DialContext,
 		TLSClientConfig:     o.TLS,
 		DialTLSContext:      o.DialTLS,

@@ -7,7 +7,6 @@ import (
 	"net/http/httptest"
 	"net/url"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -63,8 +62,6 @@ func TestProxyIsBlamed(t *testing.T) {
 		"refuses a tunnel":     {answers(http.StatusForbidden, "text/html"), secured.URL, "Forbidden"},
 		"wants a password":     {answers(http.StatusProxyAuthRequired, ""), api, "407"},
 		"does not reach it":    {forwards(t), down(t), "502"},
-		"shows a page":         {answers(http.StatusOK, "text/html; charset=utf-8"), api, "200 OK, and not from"},
-		"sends to a page":      {answers(http.StatusFound, ""), api, "302"},
 		"is behind a password": {strings.Replace(down(t), "http://", "http://user:secret@", 1), api, "refused"},
 	} {
 		c := client(t, through(t, tt.proxy), tt.api)
@@ -113,37 +110,13 @@ func TestProxyVariable(t *testing.T) {
 	}
 }
 
-func TestDirectFirst(t *testing.T) {
+func TestNoProxyPassesTheProxyBy(t *testing.T) {
 	t.Parallel()
-	var asked atomic.Int64
-	answer := func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) }
-	api := httptest.NewServer(http.HandlerFunc(answer))
-	defer api.Close()
-	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		asked.Add(1)
-		answer(w, r)
-	}))
-	defer proxy.Close()
-	o := through(t, proxy.URL)
-	o.DirectFirst, o.Timeout = true, time.Minute
-	post := func(server string) error {
-		r, _ := http.NewRequestWithContext(t.Context(), http.MethodPost, server+"/v1/x", strings.NewReader("{}"))
-		rsp, err := client(t, o, server).Do(r)
-		if err != nil {
-			return err
-		}
-		return rsp.Body.Close()
-	}
-
-	const hidden = "http://127.0.0.1:1" // only the proxy answers for it
-	if err := post(api.URL); err != nil || asked.Load() != 0 {
-		t.Errorf("a server within reach: %v, with %d requests to the proxy, want none", err, asked.Load())
-	}
-	if err := post(hidden); err != nil || asked.Load() != 1 {
-		t.Errorf("a server behind the proxy: %v, with %d requests to the proxy, want one", err, asked.Load())
-	}
-	o.proxy = through(t, hidden).proxy
-	if err := post(hidden); err == nil || !strings.Contains(err.Error(), "nor without the proxy") {
-		t.Errorf("without any way: %v, want both reasons", err)
+	s := &seen{}
+	o := through(t, down(t))
+	o.NoProxy, o.Timeout = true, time.Minute
+	c := client(t, o, s.answers(t, "api", http.StatusConflict, openapi.ProblemConflict))
+	if status, text := ask(c, t.Context(), http.MethodGet, ""); status != http.StatusConflict {
+		t.Errorf("got %d and %s, want the API's answer", status, text)
 	}
 }

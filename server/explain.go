@@ -87,6 +87,9 @@ func schemaProblem(e *openapi3.SchemaError, outer string) openapi.FieldProblem {
 // package has its own types of errors, so only their texts tell the parameter.
 func explainDecoding(r *http.Request, err error) error {
 	if e, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
+		if number, ok := strings.CutPrefix(e.Value, "number "); ok && strings.ContainsAny(number, ".eE") {
+			return invalid(e.Field, "must be an integer in range, without a point or an exponent, not %s", clip(number))
+		}
 		return invalid(e.Field, "is out of range, or has another type: %s", clip(e.Value))
 	}
 	if e, ok := errors.AsType[*time.ParseError](err); ok && r.Method != http.MethodGet {

@@ -64,7 +64,7 @@ func TestAKeyOfADeletedLogMakesNone(t *testing.T) {
 	t.Parallel()
 	c := start(t, setup{})
 	c.three()
-	const body = `{"name":"l1","replicas":3,"ack_quorum":2,"capacity_bytes":1048576.0}`
+	const body = `{"name":"l1","replicas":3,"ack_quorum":2,"capacity_bytes":1048576}`
 	if a := c.do(http.MethodPost, "/v1/logs", body, "Idempotency-Key", "k1"); a.status != http.StatusCreated {
 		t.Fatalf("create: %d %s", a.status, a.body)
 	}

@@ -182,13 +182,15 @@ func (s *Server) readBody(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return invalid("body", "could not be read: %v", err)
 	}
-	if body = textfile.Decode(body); len(body) == 0 {
+	if body, err = textfile.Decode(body); err != nil {
+		return invalid("body", "is not valid JSON: %v", err)
+	}
+	if len(body) == 0 {
 		return invalid("body", "is required")
 	}
 	if err := checkJSON(body); err != nil {
 		return err
 	}
-	body = wholeNumbers(body)
 	newBody(r, body)
 	return nil
 }

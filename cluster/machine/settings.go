@@ -62,7 +62,11 @@ func (m *Machine) edit(name string, r Readers, lines []setting, set func(string,
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	before := string(textfile.Decode(old))
+	decoded, err := textfile.Decode(old)
+	if err != nil {
+		return fmt.Errorf("%s: %w", m.Path(name), err)
+	}
+	before := string(decoded)
 	text := before
 	for _, s := range lines {
 		if text, err = set(text, s); err != nil {

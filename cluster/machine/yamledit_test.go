@@ -85,7 +85,9 @@ func TestVariablesAsEditorsSaveThem(t *testing.T) {
 	for _, text := range []string{"\uFEFFA=x\r\nB=y\r\n", "A=x,\\\r\n C=z\r\nB=y", "B=y\\"} {
 		m := machineWith(t, GatewayFile, text)
 		err := m.setVariables(GatewayFile, ServiceUser, setting{"A", "new"})
-		if got, _ := m.Read(GatewayFile); err != nil || !slices.Equal(slices.Sorted(slices.Values(settings.EnvironmentFile(got))), []string{"A=new", "B=y"}) {
+		got, _ := m.Read(GatewayFile)
+		environ, _ := settings.EnvironmentFile(got)
+		if err != nil || !slices.Equal(slices.Sorted(slices.Values(environ)), []string{"A=new", "B=y"}) {
 			t.Errorf("%q becomes %q: %v", text, got, err)
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"filippo.io/age"
+	"golang.org/x/text/unicode/norm"
 
 	"github.com/gravenio/graven/cluster/machine"
 	"github.com/gravenio/graven/internal/auth/identity"
@@ -71,9 +72,9 @@ func (k *Kit) Unusable() (errs []error) {
 	return errs
 }
 
-// Seal writes the kit's file.
+// Seal writes the kit's file. The passphrase is in UTF-8.
 func (k *Kit) Seal(to io.Writer, passphrase string) error {
-	recipient, err := age.NewScryptRecipient(normalPassphrase(passphrase))
+	recipient, err := age.NewScryptRecipient(norm.NFC.String(passphrase))
 	if err != nil {
 		return err
 	}
@@ -85,7 +86,7 @@ func (k *Kit) Seal(to io.Writer, passphrase string) error {
 }
 
 // OpenKit reads a kit's file. It asks for the passphrase only if the file can be a kit.
-func OpenKit(path string, passphrase func() (string, error)) (*Kit, error) {
+func OpenKit(path string, passphrase func() ([]byte, error)) (*Kit, error) {
 	sealed, err := smallfile.Read(path, maxKit)
 	if err != nil {
 		return nil, fmt.Errorf("read the kit: %w", err)

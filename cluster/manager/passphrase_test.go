@@ -19,9 +19,6 @@ const (
 	mixed    = "Gr\u00fc\u00dfe aus Ko\u0308ln, caf\u00e9"
 	windows  = "Gr\xfc\xdfe aus K\xf6ln, caf\xe9"
 	console  = "Gr\x81\xe1e aus K\x94ln, caf\x82" // code page 850
-
-	russian        = "\u043f\u0430\u0440\u043e\u043b\u044c 1234567"
-	russianWindows = "\xef\xe0\xf0\xee\xeb\xfc 1234567"
 )
 
 // opens reports whether a passphrase decrypts a file that has no usable kit, and is quick to try.
@@ -41,42 +38,36 @@ func opens(t *testing.T, sealedWith, typed string) bool {
 	if err := os.WriteFile(path, file.Bytes(), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	_, err = OpenKit(path, func() (string, error) { return typed, nil })
+	_, err = OpenKit(path, func() ([]byte, error) { return []byte(typed), nil })
 	return err != nil && strings.Contains(err.Error(), "upgrade this host")
 }
 
-// Release 0.11.0 has sealed kits with the bytes that it got.
-func TestReleasedKitsOpenWithTheSameWords(t *testing.T) {
+func TestStoredKitsOpenWithThePassphraseAsItWasGiven(t *testing.T) {
 	t.Parallel()
-	for _, all := range [][]string{{composed, separate, windows, console}, {russian, russianWindows}} {
-		for _, sealedWith := range all {
-			for _, typed := range all {
-				needsTwoGuesses := typed == console && sealedWith != composed && sealedWith != typed
-				if !needsTwoGuesses && !opens(t, sealedWith, typed) {
-					t.Errorf("%+q does not open a kit of %+q", typed, sealedWith)
-				}
+	// The bytes that were given, and what 0.11.0 and 0.12.0 have sealed their kits with.
+	for given, sealedWith := range map[string][2]string{
+		composed:                      {composed, composed},
+		separate + "\n":               {separate, composed},
+		"\uFEFF" + mixed + "\r\n":     {mixed, composed},
+		"\uFEFF" + mixed + "\n":       {mixed, composed},
+		windows + "\r\n":              {windows, composed},
+		console:                       {console, "Gr\ufffd\u00e1e aus K\u201dln, caf\u201a"},
+		"a\r\nb\rc":                   {"a\nb\nc", "a\nb\nc"},
+		"\xff\xfea\x00\xfc\x00\n\x00": {"a\u00fc", "a\u00fc"},
+		"\xff\xfea\x00\n":             {"\xff\xfea\x00", "\u00ff\u00fea\x00"},
+		"a\x00\xfc\x00":               {"a\u00fc", "a\u00fc"},
+		"\x00a\x00\xfc":               {"a\u00fc", "a\u00fc"},
+		"\x00\x00ab":                  {"\x00\x00ab", "\x00\x00ab"},
+	} {
+		for _, words := range sealedWith {
+			if !opens(t, words, given) {
+				t.Errorf("%+q does not open a kit of %+q", given, words)
 			}
 		}
-	}
-	if !opens(t, mixed, mixed) {
-		t.Error("the very same bytes don't open a kit")
 	}
 	for _, other := range []string{"Grusse aus Koln, cafe", "Gr??e aus K?ln, caf?", strings.ToLower(composed)} {
 		if opens(t, composed, other) || opens(t, other, composed) {
 			t.Errorf("%q passes for %q", other, composed)
-		}
-	}
-}
-
-func TestNewKitsOpenWithTheSameWords(t *testing.T) {
-	t.Parallel()
-	for words, all := range map[string][]string{
-		composed: {composed, separate, mixed, windows, console}, russian: {russian, russianWindows},
-	} {
-		for _, given := range all {
-			if sealedWith := normalPassphrase(given); !opens(t, sealedWith, words) || !opens(t, sealedWith, given) {
-				t.Errorf("a kit of %+q does not open with that, or with %q", given, words)
-			}
 		}
 	}
 }
@@ -89,7 +80,7 @@ func TestAgeOpensAKitWithTheTypedWords(t *testing.T) {
 	var file bytes.Buffer
 	key, err := age.NewScryptIdentity(composed)
 	if err == nil {
-		err = new(Kit).Seal(&file, windows)
+		err = new(Kit).Seal(&file, separate)
 	}
 	if err == nil {
 		var plain io.Reader

@@ -68,11 +68,11 @@ func TestConfigIsAnEnvironmentFile(t *testing.T) {
 	if got := strings.Join([]string{flag("hostname"), flag("log-level"), os.Getenv("AWS_REGION"), os.Getenv("AWS_PROFILE"), notes.String()}, "|"); got != "h 1|debug|r1|own|" {
 		t.Errorf("it sets %q", got)
 	}
-	e2e.WriteFile(t, a.Config, "hostname: h2\n") // YAML with such a name
+	e2e.WriteFile(t, a.Config, "hostname: h2\n")
 	a2, cmd, _ := commandNamed(t, "volume serve")
 	a2.Config = a.Config
-	if err := a2.ApplySettings(cmd, nil); err != nil || cmd.Flags().Lookup("hostname").Value.String() != "h2" {
-		t.Errorf("YAML: %v", err)
+	if err := a2.ApplySettings(cmd, nil); err == nil || !strings.Contains(err.Error(), "does not end with .env") {
+		t.Errorf("YAML with such a name: got %v, want the cause", err)
 	}
 	if page, err := os.ReadFile("../../docs/operate/manual.md"); err != nil || bytes.Contains(page, []byte("env $(cat")) {
 		t.Errorf("manual.md has a shell read such a file: %v", err)

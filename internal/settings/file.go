@@ -2,6 +2,7 @@ package settings
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -34,8 +35,8 @@ func ReadFile(path string, known []string) (map[string]Value, error) {
 
 // Parse is ReadFile for the content of a file.
 func Parse(b []byte, path string, known []string) (map[string]Value, error) {
-	b = textfile.Decode(b)
-	if err := textfile.CheckUTF8(b); err != nil {
+	b, err := textfile.Decode(b)
+	if err := cmp.Or(err, textfile.CheckUTF8(b)); err != nil {
 		return nil, err
 	}
 	settings := map[string]Value{}

@@ -6,8 +6,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-
-	"github.com/gravenio/graven/internal/files/smallfile"
 )
 
 // Sources are the places from which commands and the library read settings. A variable overrides the file.
@@ -17,22 +15,24 @@ type Sources struct {
 	File      string           // in YAML, or ""
 }
 
-// Locate returns the sources. If file is "", the variable for "config" may name a file.
-func Locate(environ []string, file string) Sources {
+// Locate returns the sources. If file is "", the variable for "config" may name a file. A file whose name ends with
+// .env has variables, and any other file is in YAML.
+func Locate(environ []string, file string) (Sources, error) {
 	env := Variables(environ)
 	if g, ok := env["config"]; ok && file == "" {
 		file = g.Texts[0]
 	}
-	if more := environmentIn(file); len(more) > 0 {
-		return Sources{Variables: Variables(slices.Concat(more, environ)), Environ: more}
+	if !strings.HasSuffix(file, ".env") {
+		return Sources{Variables: env, File: file}, nil
 	}
-	return Sources{Variables: env, File: file}
+	more, err := ReadEnvironmentFile(file)
+	return Sources{Variables: Variables(slices.Concat(more, environ)), Environ: more}, err
 }
 
 // token is a setting without a flag, because all users of a machine can read command lines.
 const token = "token"
 
-// DirectFirst is the variable that makes a proxy the second choice for a command's requests to the API. The hooks of
+// DirectFirst is the variable that says whether requests to the API pass the environment's proxy by. The hooks of
 // hypervisors set it, because they run commands with a gateway's variables, whose proxy is meant for S3.
 const DirectFirst = Prefix + "_DIRECT_FIRST"
 
@@ -62,7 +62,11 @@ func (s Sources) DropUnknown(known []string, all bool) (warnings []string) {
 // Load returns the settings of a program without flags. An unknown key in the file, which a command
 // refuses, is only a warning: released programs run with such files.
 func Load(environ []string) (given map[string]Value, warnings []string, err error) {
-	from, known := Locate(environ, ""), Names()
+	from, err := Locate(environ, "")
+	if err != nil {
+		return nil, nil, err
+	}
+	known := Names()
 	warnings = from.DropUnknown(known, false)
 	if from.File == "" {
 		return from.Variables, warnings, nil
@@ -82,19 +86,6 @@ func Load(environ []string) (given map[string]Value, warnings []string, err erro
 	}
 	maps.Copy(given, from.Variables)
 	return given, warnings, nil
-}
-
-// environmentIn returns the variables of a config file that is in the format of systemd's
-// EnvironmentFile=, and nil for any other file.
-func environmentIn(file string) []string {
-	if !strings.HasSuffix(file, ".env") {
-		return nil
-	}
-	b, err := smallfile.Read(file, smallfile.MaxText)
-	if _, notYAML := Parse(b, file, nil); err != nil || notYAML == nil {
-		return nil
-	}
-	return EnvironmentFile(b)
 }
 
 // AdminFile has the settings of root's commands on a host that `graven cluster` has set up.

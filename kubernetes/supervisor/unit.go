@@ -87,11 +87,11 @@ func (u *unit) command(environ []string) (*exec.Cmd, error) {
 		cmd.Env = append(cmd.Env, "STATE_DIRECTORY="+filepath.Join(u.root, "/var/lib", state))
 	}
 	for _, file := range u.words["EnvironmentFile"] {
-		text, err := os.ReadFile(filepath.Join(u.root, strings.TrimPrefix(file, "-")))
+		more, err := settings.ReadEnvironmentFile(filepath.Join(u.root, strings.TrimPrefix(file, "-")))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return nil, err
 		}
-		cmd.Env = append(cmd.Env, settings.EnvironmentFile(text)...)
+		cmd.Env = append(cmd.Env, more...)
 	}
 	return cmd, nil
 }

@@ -19,8 +19,12 @@ import (
 
 // Parse reads the file of the destination with a name. Its errors repeat no value, which may be a secret.
 func Parse(name string, content []byte) (*Destination, error) {
+	content, err := textfile.Decode(content)
+	if err != nil {
+		return nil, err
+	}
 	var root yaml.Node
-	if err := yaml.NewDecoder(bytes.NewReader(textfile.Decode(content))).Decode(&root); err != nil {
+	if err := yaml.NewDecoder(bytes.NewReader(content)).Decode(&root); err != nil {
 		return nil, notAKey(cmp.Or(regexp.MustCompile(`line \d+`).FindString(err.Error()), "line 1"))
 	}
 	if len(root.Content) == 0 || root.Content[0].Kind != yaml.MappingNode {

@@ -103,7 +103,10 @@ func (c *checker) ownImport(f *file, row Package, known bool, target string, at 
 }
 
 // arePure are outside packages without I/O: what instructions the CPU has, which is the same each time, and a data structure. Read-only.
-var arePure = []string{"golang.org/x/sys/cpu", "github.com/tidwall/btree"}
+var arePure = []string{
+	"golang.org/x/sys/cpu", "github.com/tidwall/btree", "golang.org/x/text/encoding/unicode",
+	"golang.org/x/text/transform",
+}
 
 // pureImport checks the import of an outside package by a pure one.
 func (c *checker) pureImport(f *file, target string, at token.Pos) {

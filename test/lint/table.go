@@ -115,8 +115,8 @@ func Table() []Package {
 		}},
 		// The hook for libvirt, and the commands that tell a guest a new size.
 		{Path: "cmd/graven/internal/hypervisor", Imports: []string{
-			"cmd/graven/internal/ui", "internal/fault", "internal/files/atomicfile", "internal/files/smallfile",
-			"internal/network/qmp", "internal/settings", "openapi", "volume/gateway/freeze", "volume/gateway/socket",
+			"cmd/graven/internal/ui", "internal/fault", "internal/files/atomicfile", "internal/network/qmp",
+			"internal/settings", "openapi", "volume/gateway/freeze", "volume/gateway/socket",
 		}},
 		// Starts and stops the gateway and the keeper of a volume that is attached to this host.
 		{Path: "cmd/graven/internal/attach", Imports: []string{
@@ -165,8 +165,8 @@ func Table() []Package {
 		{Path: "cluster/manager", Imports: []string{
 			"cluster/jointoken", "cluster/machine", "cluster/seats", "internal/auth/identity",
 			"internal/auth/masterkey", "internal/auth/revocation", "internal/fault", "internal/files/atomicfile",
-			"internal/files/smallfile", "internal/hostreport", "internal/volumes/targetfile", "server/notify",
-			"volume/manage", "volume/objects",
+			"internal/files/smallfile", "internal/files/textfile", "internal/hostreport", "internal/volumes/targetfile",
+			"server/notify", "volume/manage", "volume/objects",
 		}, Tests: []string{"openapi"}},
 		// A host's settings files, disks, addresses and services.
 		{Path: "cluster/machine", Imports: []string{
@@ -783,7 +783,7 @@ func Table() []Package {
 		{Path: "internal/words"},
 		// Reads files that must be small, such as keys.
 		{Path: "internal/files/smallfile"},
-		// Text files as editors save them: byte-order marks, UTF-16.
+		// Text files as editors save them: byte-order marks and line ends.
 		{Path: "internal/files/textfile", Pure: true},
 	}
 }

@@ -1,52 +1,33 @@
 package objects
 
-import "strings"
+import (
+	"errors"
 
-// awsFile is what a file of the AWS tools has, by profile and key.
-type awsFile map[string]map[string]string
+	"gopkg.in/ini.v1"
 
-// parseAWSFile reads a file as the AWS tools do, which use Python's RawConfigParser: a comment has a line of its own, so that a secret may
-// have # and ;, quotes are part of a value, and an indented line continues one. It reports whether all lines made sense.
-func parseAWSFile(text string) (awsFile, bool) {
-	file, clean := awsFile{}, true
-	var section map[string]string
-	key, indent := "", 0
-	for line := range strings.Lines(strings.ReplaceAll(text, "\r\n", "\n")) {
-		value := strings.TrimSpace(line)
-		if value == "" || value[0] == '#' || value[0] == ';' {
-			continue
-		}
-		depth := len(line) - len(strings.TrimLeft(line, " \t\f\v"))
-		if key != "" && depth > indent {
-			section[key] += "\n" + value
-			continue
-		}
-		indent = depth
-		if end := strings.LastIndexByte(value, ']'); value[0] == '[' && end > 1 {
-			name := profileOf(value[1:end])
-			if section = file[name]; section == nil {
-				section = map[string]string{}
-				file[name] = section
-			}
-			key = ""
-			continue
-		}
-		at := strings.IndexAny(value, "=:")
-		if at <= 0 || section == nil {
-			clean = false
-			continue
-		}
-		key = strings.ToLower(strings.TrimSpace(value[:at]))
-		section[key] = strings.TrimSpace(value[at+1:])
+	"github.com/gravenio/graven/internal/files/textfile"
+)
+
+// awsProfile returns a profile's values in a file of the AWS tools. It does not use minio-go's reader of these files,
+// which also runs the programs and asks the hosts that a profile names.
+func awsProfile(content []byte, profile string) (map[string]string, error) {
+	text, err := textfile.Decode(content)
+	if err != nil {
+		return nil, err
 	}
-	return file, clean
-}
-
-// profileOf returns the profile of a section: ~/.aws/config writes [profile NAME], the name maybe in quotes.
-func profileOf(section string) string {
-	name, ok := strings.CutPrefix(strings.TrimSpace(section), "profile ")
-	if !ok {
-		return section
+	// As in the AWS tools, a value may have #, ;, quotes and backslashes.
+	file, err := ini.LoadSources(ini.LoadOptions{
+		InsensitiveKeys: true, IgnoreInlineComment: true, IgnoreContinuation: true, PreserveSurroundedQuote: true,
+		SkipUnrecognizableLines: true,
+	}, text)
+	if err != nil {
+		return nil, errors.New(
+			"it is no AWS credentials file") // the library's error quotes a line, which may have a key
 	}
-	return strings.Trim(strings.TrimSpace(name), `"'`)
+	for _, name := range []string{profile, "profile " + profile, `profile "` + profile + `"`} {
+		if section, err := file.GetSection(name); err == nil {
+			return section.KeysHash(), nil
+		}
+	}
+	return map[string]string{}, nil
 }

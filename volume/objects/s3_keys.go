@@ -60,7 +60,7 @@ func (k *keys) Retrieve() (credentials.Value, error) {
 // readFile reads the keys of the profile, first in the AWS credentials file, then in the config file.
 func (k *keys) readFile(v *credentials.Value) error {
 	profile := cmp.Or(k.variable("AWS_PROFILE"), k.variable("AWS_DEFAULT_PROFILE"), "default")
-	var seen, damaged []string
+	var seen []string
 	for _, f := range [][2]string{{"AWS_SHARED_CREDENTIALS_FILE", "credentials"}, {"AWS_CONFIG_FILE", "config"}} {
 		path := k.path(f[0], f[1])
 		text, err := smallfile.Read(path, smallfile.MaxText)
@@ -70,22 +70,19 @@ func (k *keys) readFile(v *credentials.Value) error {
 		if err != nil {
 			return fmt.Errorf("read the S3 keys: %w", err)
 		}
-		file, clean := parseAWSFile(string(textfile.Decode(text)))
-		if seen = append(seen, path); !clean {
-			damaged = append(damaged, path)
+		p, err := awsProfile(text, profile)
+		if err != nil {
+			return fmt.Errorf("read the S3 keys in %s: %w", path, err)
 		}
-		p := file[profile]
+		seen = append(seen, path)
 		v.AccessKeyID, v.SecretAccessKey = p["aws_access_key_id"], p["aws_secret_access_key"]
 		v.SessionToken = cmp.Or(p["aws_security_token"], p["aws_session_token"])
 		if v.AccessKeyID != "" && v.SecretAccessKey != "" {
 			return nil
 		}
 	}
-	switch {
-	case len(seen) == 0:
+	if len(seen) == 0 {
 		return errors.New("no keys for S3 were found; " + keysAreReadFrom)
-	case len(damaged) > 0:
-		return fmt.Errorf("the file %s with the S3 keys can't be read as an AWS credentials file", damaged[0]) // its lines may have a key
 	}
 	return fmt.Errorf("the file %s has no S3 keys for the profile %q: add aws_access_key_id and aws_secret_access_key, or set $AWS_PROFILE", seen[0], profile)
 }

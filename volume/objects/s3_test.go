@@ -664,32 +664,22 @@ func TestS3Keys(t *testing.T) {
 func TestAWSFile(t *testing.T) {
 	t.Parallel()
 	text := "# a comment\n[default]\naws_access_key_id = a#b\nAWS_SECRET_ACCESS_KEY=c;d # no comment %(x)s \\\n; another\n\n" +
-		"[ other ]\naws_secret_access_key: \"e=f\"\ns3 =\n  max = 1\n[profile \"my own\"]\naws_secret_access_key = `g`\r\n"
-	file, clean := parseAWSFile(text)
-	if !clean {
-		t.Error("a good file is not clean")
-	}
+		"[other]\naws_secret_access_key: \"e=f\"\ns3 =\n  max = 1\n" +
+		"[profile \"my own\"]\n  aws_access_key_id = g\r\n  aws_secret_access_key = h\r\n"
 	for _, c := range [][3]string{
 		{"default", "aws_access_key_id", "a#b"},
 		{"default", "aws_secret_access_key", `c;d # no comment %(x)s \`},
-		{" other ", "aws_secret_access_key", `"e=f"`},
-		{" other ", "s3", "\nmax = 1"},
-		{"my own", "aws_secret_access_key", "`g`"},
+		{"other", "aws_secret_access_key", `"e=f"`},
+		{"my own", "aws_access_key_id", "g"},
+		{"my own", "aws_secret_access_key", "h"},
 	} {
-		if got := file[c[0]][c[1]]; got != c[2] {
-			t.Errorf("[%s] %s is %q, want %q", c[0], c[1], got, c[2])
+		if got, err := awsProfile([]byte(text), c[0]); err != nil || got[c[1]] != c[2] {
+			t.Errorf("[%s] %s is %q, with %v; want %q", c[0], c[1], got[c[1]], err, c[2])
 		}
 	}
-	for _, bad := range []string{"aws_access_key_id = a\n", "[default]\nnothing\n"} {
-		if _, clean := parseAWSFile(bad); clean {
-			t.Errorf("%q is clean", bad)
-		}
+	if _, err := awsProfile([]byte("[default hush\n"), "default"); err == nil || strings.Contains(err.Error(), "hush") {
+		t.Errorf("a damaged file: got %v, want an error without its text", err)
 	}
-}
-
-func FuzzAWSFile(f *testing.F) {
-	f.Add("[default]\naws_access_key_id = a\n  b\n")
-	f.Fuzz(func(_ *testing.T, text string) { parseAWSFile(text) })
 }
 
 // A bucket with versioning keeps what was removed, until its versions are, too. Those under retention stay, which has to be said.

@@ -1,6 +1,7 @@
 package identity
 
 import (
+	"cmp"
 	"crypto"
 	"crypto/ecdsa"
 	"crypto/elliptic"
@@ -59,8 +60,10 @@ func NewAuthority(name string, validity time.Duration) (*Authority, PEM, error) 
 
 // ParseAuthority reads the files of an authority that NewAuthority created.
 func ParseAuthority(files PEM) (*Authority, error) {
-	pair, err := tls.X509KeyPair(readPEM(files.Cert, certBlock), readPEM(files.Key, keyBlock))
-	if err != nil {
+	certPEM, certErr := readPEM(files.Cert, certBlock)
+	keyPEM, keyErr := readPEM(files.Key, keyBlock)
+	pair, err := tls.X509KeyPair(certPEM, keyPEM)
+	if err = cmp.Or(certErr, keyErr, err); err != nil {
 		return nil, fmt.Errorf("identity: authority: %w", err)
 	}
 	key, ok := pair.PrivateKey.(crypto.Signer)

@@ -62,7 +62,9 @@ func (f Files) read() (c contents, err error) {
 		if err != nil {
 			return contents{}, err
 		}
-		*x.to = readPEM(b, x.kind)
+		if *x.to, err = readPEM(b, x.kind); err != nil {
+			return contents{}, fmt.Errorf("identity: %s: %w", x.path, err)
+		}
 	}
 	return c, nil
 }
@@ -70,16 +72,17 @@ func (f Files) read() (c contents, err error) {
 // readPEM converts a file to PEM that Go's decoder can read. The decoder misses blocks
 // after a byte-order mark, in UTF-16, or indented, as when copied from YAML. A file in DER
 // becomes one block of the given type.
-func readPEM(b []byte, kind string) []byte {
+func readPEM(b []byte, kind string) ([]byte, error) {
 	if len(b) > 1 && b[0] == 0x30 && b[1] >= 0x80 { // a sequence of over 127 bytes
-		return pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: b})
+		return pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: b}), nil
 	}
+	text, err := textfile.Decode(b)
 	var out bytes.Buffer
-	for line := range bytes.Lines(textfile.Decode(b)) {
+	for line := range bytes.Lines(text) {
 		out.Write(bytes.TrimSpace(line))
 		out.WriteByte('\n')
 	}
-	return out.Bytes()
+	return out.Bytes(), err
 }
 
 func readBounded(path string) ([]byte, error) {
@@ -147,7 +150,10 @@ func ReadCertificates(path string) ([]*x509.Certificate, error) {
 	if err != nil {
 		return nil, err
 	}
-	all, err := parseCertificates(readPEM(b, certBlock))
+	if b, err = readPEM(b, certBlock); err != nil {
+		return nil, fmt.Errorf("identity: %s: %w", path, err)
+	}
+	all, err := parseCertificates(b)
 	if err != nil {
 		return nil, fmt.Errorf("identity: %s: %w", path, err)
 	}

@@ -1,6 +1,7 @@
 package identity
 
 import (
+	"cmp"
 	"crypto/ecdsa"
 	"crypto/ed25519"
 	"crypto/elliptic"
@@ -34,7 +35,8 @@ func parseKeys(text []byte, skip func(error)) ([]jwtKey, error) {
 	var set struct {
 		Keys []json.RawMessage `json:"keys"`
 	}
-	if err := json.Unmarshal(textfile.Decode(text), &set); err != nil {
+	text, err := textfile.Decode(text)
+	if err := cmp.Or(err, json.Unmarshal(text, &set)); err != nil {
 		return nil, fmt.Errorf("is not a JSON Web Key Set: %w", err)
 	}
 	var keys []jwtKey

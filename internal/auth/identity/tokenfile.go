@@ -24,7 +24,9 @@ func AddToken(path string, e Entry) error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("identity: %w", err)
 	}
-	text = textfile.Decode(text)
+	if text, err = textfile.Decode(text); err != nil {
+		return fmt.Errorf("identity: %s: %w", path, err)
+	}
 	if len(text) > 0 && text[len(text)-1] != '\n' {
 		text = append(text, '\n')
 	}
@@ -43,7 +45,9 @@ func RemoveTokens(path, name string) (int, error) {
 	if err != nil {
 		return 0, fmt.Errorf("identity: %w", err)
 	}
-	text = textfile.Decode(text)
+	if text, err = textfile.Decode(text); err != nil {
+		return 0, fmt.Errorf("identity: %s: %w", path, err)
+	}
 	if _, err := ParseTokens(text); err != nil {
 		return 0, fmt.Errorf("identity: %s: %w", path, err)
 	}

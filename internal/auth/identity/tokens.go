@@ -101,10 +101,14 @@ func texts(roles []Role) []string {
 // ParseTokens parses a token file. It fails if any line is invalid, so that a typing error
 // can't silently revoke or grant rights.
 func ParseTokens(text []byte) ([]Entry, error) {
+	text, err := textfile.Decode(text)
+	if err != nil {
+		return nil, err
+	}
 	var entries []Entry
 	seen := map[[sha256.Size]byte]bool{}
 	n := 0
-	for line := range strings.Lines(string(textfile.Decode(text))) {
+	for line := range strings.Lines(string(text)) {
 		n++
 		line = strings.TrimSpace(line)
 		if line == "" || line[0] == '#' {
@@ -248,7 +252,8 @@ func (t *Tokens) find(token string) (Principal, error) {
 // line does not lock its owner out.
 func hasEntry(text []byte, e *Entry) bool {
 	want, hash := e.String(), hex.EncodeToString(e.Hash[:])
-	for line := range strings.Lines(string(textfile.Decode(text))) {
+	text, _ = textfile.Decode(text) // its valid lines count
+	for line := range strings.Lines(string(text)) {
 		if !strings.Contains(strings.ToLower(line), hash) {
 			continue
 		}

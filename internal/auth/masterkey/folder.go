@@ -42,7 +42,8 @@ func New() []byte {
 
 // Parse returns the key in a file's content.
 func Parse(content []byte) ([]byte, error) {
-	text := strings.TrimSpace(string(textfile.Decode(content)))
+	decoded, invalid := textfile.Decode(content) // a raw key is no text
+	text := strings.TrimSpace(string(decoded))
 	for _, decode := range []func(string) ([]byte, error){hex.DecodeString, base64.StdEncoding.DecodeString} {
 		if key, err := decode(text); err == nil && len(key) == keyBytes {
 			return key, nil
@@ -50,6 +51,9 @@ func Parse(content []byte) ([]byte, error) {
 	}
 	if len(content) == keyBytes && !utf8.Valid(content) { // a text is a password, or a key that was cut off
 		return content, nil
+	}
+	if invalid != nil && utf8.Valid(content) {
+		return nil, invalid
 	}
 	return nil, errors.New("it must have 32 random bytes: raw, as 64 hexadecimal digits, or in base64")
 }

@@ -159,7 +159,11 @@ func (t *Transit) send(ctx context.Context, method string, to *url.URL, body []b
 		if err != nil {
 			return nil, fmt.Errorf("--transit-token-file: %w", err)
 		}
-		r.Header.Set("X-Vault-Token", strings.TrimSpace(string(textfile.Decode(token))))
+		word, err := textfile.DecodeWord(token)
+		if err != nil {
+			return nil, fmt.Errorf("--transit-token-file: %s: %w", t.tokenFile, err)
+		}
+		r.Header.Set("X-Vault-Token", word)
 	}
 	rsp, err := t.client.Do(r)
 	return rsp, cmp.Or(errors.Unwrap(err), err) // without the URL

@@ -125,8 +125,9 @@ func (l *List) UnmarshalText(text []byte) (err error) {
 // Parse reads a file. With the error of the first invalid line, it also returns all valid lines.
 func Parse(text []byte) (_ List, first error) {
 	var entries []Entry
+	text, first = textfile.Decode(text)
 	n := 0
-	for line := range strings.Lines(string(textfile.Decode(text))) {
+	for line := range strings.Lines(string(text)) {
 		n++
 		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
 			continue

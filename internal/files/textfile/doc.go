@@ -2,10 +2,10 @@
 //
 // # What it promises
 //
-// [Decode] returns UTF-8 with lines that end in a line feed. It accepts text with a
-// byte-order mark, in UTF-16 of either byte order, and with the line ends of Windows. It
-// returns any other text unchanged. That includes text in a legacy code page, which can't
-// be recognized; [CheckUTF8] reports its first line, for callers that need valid UTF-8.
+// [Decode] accepts text with a byte-order mark, which may announce UTF-16, and with the line ends of Windows. It
+// guesses
+// no encoding: other bytes stay as they are, so a comment in a legacy code page does no harm. [CheckUTF8] reports the
+// first such line, for callers that need valid UTF-8.
 // [Word] cleans up a single value, such as that of an environment variable.
 //
 // # What it assumes

@@ -2,53 +2,31 @@ package textfile
 
 import (
 	"bytes"
-	"encoding/binary"
 	"fmt"
 	"strings"
-	"unicode/utf16"
 	"unicode/utf8"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
-// Decode returns the text in UTF-8, without a byte-order mark, and with lines that end in a
-// line feed. It may return b itself.
-func Decode(b []byte) []byte {
-	if order, mark := detectUTF16(b); order != nil {
-		b = fromUTF16(b[mark:], order)
-	}
-	b = bytes.TrimPrefix(b, []byte("\uFEFF"))
-	if bytes.IndexByte(b, '\r') < 0 {
-		return b
-	}
+// Decode returns the text without a byte-order mark, and with lines that end in a line feed. Text in UTF-16 needs that
+// mark, and becomes UTF-8. Decode fails for text with a zero byte, and then still returns all lines.
+func Decode(b []byte) ([]byte, error) {
+	b, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), b)
 	b = bytes.ReplaceAll(b, []byte("\r\n"), []byte("\n"))
-	return bytes.ReplaceAll(b, []byte("\r"), []byte("\n"))
+	b = bytes.ReplaceAll(b, []byte("\r"), []byte("\n"))
+	if before, _, found := bytes.Cut(b, []byte{0}); found {
+		return b, fmt.Errorf("line %d has a zero byte, like UTF-16 without a byte-order mark: save the text as UTF-8",
+			bytes.Count(before, []byte("\n"))+1)
+	}
+	return b, err
 }
 
-// detectUTF16 returns the byte order of text in UTF-16 and the length of its byte-order
-// mark; nil for other text. Text without a mark is recognized by its first character: our
-// files begin with an ASCII character, whose second byte is then zero.
-func detectUTF16(b []byte) (order binary.ByteOrder, mark int) {
-	if len(b) < 2 || len(b)%2 != 0 {
-		return nil, 0
-	}
-	switch {
-	case b[0] == 0xFF && b[1] == 0xFE:
-		return binary.LittleEndian, 2
-	case b[0] == 0xFE && b[1] == 0xFF:
-		return binary.BigEndian, 2
-	case b[0] != 0 && b[1] == 0:
-		return binary.LittleEndian, 0
-	case b[0] == 0 && b[1] != 0:
-		return binary.BigEndian, 0
-	}
-	return nil, 0
-}
-
-func fromUTF16(b []byte, order binary.ByteOrder) []byte {
-	units := make([]uint16, len(b)/2)
-	for i := range units {
-		units[i] = order.Uint16(b[2*i:])
-	}
-	return []byte(string(utf16.Decode(units)))
+// DecodeWord is [Word] of the decoded text.
+func DecodeWord(b []byte) (string, error) {
+	b, err := Decode(b)
+	return Word(string(b)), err
 }
 
 // Word returns a single value without surrounding white space, line ends and byte-order

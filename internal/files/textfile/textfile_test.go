@@ -1,7 +1,6 @@
 package textfile
 
 import (
-	"bytes"
 	"encoding/binary"
 	"slices"
 	"strings"
@@ -32,16 +31,24 @@ func TestTextIsReadHoweverItWasSaved(t *testing.T) {
 		"old mac":            []byte(strings.ReplaceAll(want, "\n", "\r")),
 		"utf-16 le":          utf16Of(windows, binary.LittleEndian, true),
 		"utf-16 be":          utf16Of(want, binary.BigEndian, true),
-		"utf-16 le, no mark": utf16Of(want, binary.LittleEndian, false),
-		"utf-16 be, no mark": utf16Of(windows, binary.BigEndian, false),
 	} {
-		if got := Decode(b); string(got) != want {
-			t.Errorf("%s: %q", name, got)
+		if got, err := Decode(b); string(got) != want || err != nil {
+			t.Errorf("%s: got %q and %v, want %q", name, got, err, want)
 		}
 	}
 	for _, b := range []string{"", "\n", "a", "\xff\xfe", "gr\xfcn"} {
-		if got := Decode([]byte(b)); string(got) != strings.TrimPrefix(b, "\xff\xfe") {
-			t.Errorf("%q became %q", b, got)
+		if got, err := Decode([]byte(b)); string(got) != strings.TrimPrefix(b, "\xff\xfe") || err != nil {
+			t.Errorf("%q became %q, with %v", b, got, err)
+		}
+	}
+}
+
+func TestUTF16WithoutAMarkIsNamed(t *testing.T) {
+	t.Parallel()
+	for _, order := range []binary.AppendByteOrder{binary.LittleEndian, binary.BigEndian} {
+		_, err := Decode(utf16Of("id: d1\n", order, false))
+		if err == nil || !strings.Contains(err.Error(), "line 1 has a zero byte, like UTF-16") {
+			t.Errorf("%v: got %v, want the line and the cause", order, err)
 		}
 	}
 }
@@ -83,21 +90,4 @@ func TestCheckUTF8NamesTheLine(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "line 2") {
 		t.Errorf("%v, want line 2", err)
 	}
-}
-
-// Whatever the bytes, text that was decoded is not changed by decoding it again,
-// unless it holds a second mark or zero bytes, which no text of ours does.
-func FuzzDecode(f *testing.F) {
-	f.Add([]byte("id: d1\r\n"))
-	f.Add([]byte("\xff\xfei\x00d\x00"))
-	f.Add([]byte{0, 'i', 0, 'd'})
-	f.Fuzz(func(t *testing.T, b []byte) {
-		once := Decode(bytes.Clone(b))
-		if bytes.IndexByte(once, 0) >= 0 || bytes.HasPrefix(once, []byte("\uFEFF")) || bytes.HasPrefix(once, []byte("\xff\xfe")) || bytes.HasPrefix(once, []byte("\xfe\xff")) {
-			return
-		}
-		if again := Decode(bytes.Clone(once)); !bytes.Equal(once, again) {
-			t.Fatalf("%q became %q, then %q", b, once, again)
-		}
-	})
 }

@@ -70,7 +70,11 @@ var lineInError = regexp.MustCompile(`line \d+`)
 
 // Parse reads the file of the target with a name.
 func Parse(name string, content []byte) (*File, error) {
-	f, d := &File{Name: name}, yaml.NewDecoder(bytes.NewReader(textfile.Decode(content)))
+	content, err := textfile.Decode(content)
+	if err != nil {
+		return nil, err
+	}
+	f, d := &File{Name: name}, yaml.NewDecoder(bytes.NewReader(content))
 	d.KnownFields(true)
 	if err := d.Decode(f); err != nil {
 		return nil, fmt.Errorf("%s is not NAME: VALUE with url, store-id, access-key-id, secret-access-key, "+

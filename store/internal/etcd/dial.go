@@ -3,12 +3,9 @@ package etcd
 import (
 	"context"
 	"crypto/tls"
-	"errors"
 	"fmt"
 	"log/slog"
 	"net"
-	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 	"sync"
@@ -70,27 +67,8 @@ func Dial(ctx context.Context, endpoints []string, probeKey string, o DialOption
 		config.DialOptions = []grpc.DialOption{grpc.WithTransportCredentials(reloadingCredentials{credentials.NewTLS(config.TLS), o.TLS})}
 	}
 
-	// A server's proxy is meant for webhooks and S3, and seldom leads to etcd. So it is only the second choice.
-	direct := config
-	direct.DialOptions = append(slices.Clone(config.DialOptions), grpc.WithNoProxy())
-	external, err := connect(ctx, direct, probeKey, o)
-	if errors.Is(err, ErrUnavailable) && slices.ContainsFunc(endpoints, hasProxy) {
-		if proxied, failed := connect(ctx, config, probeKey, o); failed == nil {
-			return proxied, nil
-		}
-	}
-	return external, err
-}
-
-// hasProxy follows gRPC, which uses the proxy for https whatever the endpoint's scheme is.
-func hasProxy(endpoint string) bool {
-	u, err := url.Parse(endpoint)
-	if err != nil {
-		return false
-	}
-	u.Scheme = "https"
-	proxy, _ := http.ProxyFromEnvironment(&http.Request{URL: u}) // nil for an invalid one
-	return proxy != nil
+	config.DialOptions = append(config.DialOptions, grpc.WithNoProxy()) // a server's proxy is meant for webhooks and S3
+	return connect(ctx, config, probeKey, o)
 }
 
 func connect(ctx context.Context, config clientv3.Config, probeKey string, o DialOptions) (*External, error) {

@@ -155,7 +155,8 @@ func (h *hookHost) startUnit(name string) {
 	var command []string
 	for _, m := range regexp.MustCompile(`(?m)^EnvironmentFile=-(.*)`).FindAllStringSubmatch(unit, -1) {
 		b, _ := os.ReadFile(h.root + m[1]) // each is optional
-		command = append(command, settings.EnvironmentFile(b)...)
+		environ, _ := settings.EnvironmentFile(b)
+		command = append(command, environ...)
 	}
 	h.write("run/graven-"+name+"/made", "")
 	for word := range strings.FieldsSeq(regexp.MustCompile(`(?m)^ExecStart=/usr/bin/(.*)`).FindStringSubmatch(unit)[1]) {

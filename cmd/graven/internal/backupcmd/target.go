@@ -93,11 +93,14 @@ func readCA(path string) (string, error) {
 	if err != nil {
 		return "", fault.Invalidf("--ca: %s", err)
 	}
-	ca := string(textfile.Decode(content))
-	if ca == "" {
+	ca, err := textfile.Decode(content)
+	if err != nil {
+		return "", fault.Invalidf("--ca: %s: %s", path, err)
+	}
+	if len(ca) == 0 {
 		return "", fault.Invalidf("--ca: %s is empty", path)
 	}
-	return ca, nil
+	return string(ca), nil
 }
 
 // listedTarget is a target that this host or the cluster knows.

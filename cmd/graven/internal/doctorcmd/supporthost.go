@@ -2,6 +2,7 @@ package doctorcmd
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -101,7 +102,8 @@ func (b *bundle) collectSettings() {
 func (b *bundle) settingsText(path string) (text string, err error) {
 	if filepath.Ext(path) == ".env" {
 		data, err := lastLines(path, maxSettingsBytes)
-		return b.variablesText(settings.EnvironmentFile(data)), err
+		environ, invalid := settings.EnvironmentFile(data)
+		return b.variablesText(environ), cmp.Or(err, invalid)
 	}
 	values, err := settings.ReadFile(path, b.known)
 	for _, name := range slices.Sorted(maps.Keys(values)) {

@@ -1,6 +1,7 @@
 package hostcmd
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -11,7 +12,6 @@ import (
 	"path"
 	"slices"
 	"strings"
-	"unicode"
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
@@ -195,41 +195,40 @@ func (a app) kitFlags(f *pflag.FlagSet, usage string) func(context.Context) (*ma
 }
 
 func (a app) openKit(ctx context.Context, file, source string) (*manager.Kit, error) {
-	return manager.OpenKit(file, func() (string, error) { return a.passphrase(ctx, source, "Passphrase of the kit: ") })
+	return manager.OpenKit(file, func() ([]byte, error) { return a.passphrase(ctx, source, "Passphrase of the kit: ") })
 }
 
+// newPassphrase drops the spaces and line ends around the text, so that a file and a keyboard give the same.
 func (a app) newPassphrase(ctx context.Context, source string) (string, error) {
-	typed, err := a.passphrase(ctx, source, "Choose a passphrase: ")
-	n := utf8.RuneCountInString(typed)
-	if !utf8.ValidString(typed) { // a code page has a byte for each character
-		n = len(typed)
+	given, err := a.passphrase(ctx, source, "Choose a passphrase: ")
+	if err != nil {
+		return "", err
 	}
-	if err == nil && n < minPassphrase {
-		err = fault.Invalidf("the passphrase has %d characters: must have at least %d", n, minPassphrase)
+	text, err := textfile.Decode(given)
+	typed := strings.TrimSpace(string(text))
+	switch n := utf8.RuneCountInString(typed); {
+	case err != nil:
+		return "", fault.Invalidf("the passphrase: %s", err)
+	case !utf8.ValidString(typed):
+		return "", fault.Invalidf("the passphrase is not in UTF-8: save or type it as UTF-8")
+	case n < minPassphrase:
+		return "", fault.Invalidf("the passphrase has %d characters: must have at least %d", n, minPassphrase)
+	case strings.ContainsFunc(typed, func(r rune) bool { return r < ' ' && r != '\t' }):
+		a.warn(errors.New("the passphrase has several lines or control characters, so only such a file opens the " +
+			"kit, and no typed words: keep the file, or make the kit again with one line in UTF-8"))
 	}
-	if err == nil && !utf8.ValidString(typed) {
-		a.warn(errors.New("the passphrase is not in UTF-8, and is read as Windows-1252: " +
-			"check with `graven cluster kit open` that the typed words open the kit"))
-	}
-	if err == nil && strings.ContainsFunc(typed, func(r rune) bool { return r < ' ' && !unicode.IsSpace(r) }) {
-		a.warn(errors.New("the passphrase has control characters, like UTF-16 without a byte-order mark, so only " +
-			"such a file opens the kit, and no typed words: keep the file, or make the kit again with UTF-8"))
-	} else if err == nil && strings.ContainsAny(typed, "\r\n") {
-		a.warn(errors.New("the passphrase has several lines, so only such a file opens the kit, and no typed words: " +
-			"keep the file, or make the kit again with one line"))
-	}
-	if err != nil || source != "" {
-		return typed, err
+	if source != "" {
+		return typed, nil
 	}
 	again, err := a.passphrase(ctx, source, "Type it again: ")
-	if err == nil && again != typed {
+	if err == nil && string(bytes.TrimSpace(again)) != typed {
 		err = fault.Invalidf("the two passphrases differ: repeat the command")
 	}
 	return typed, err
 }
 
-// passphrase drops the spaces and line ends around the text, so that a file and a keyboard give the same.
-func (a app) passphrase(ctx context.Context, source, prompt string) (string, error) {
+// passphrase returns the bytes that the user types, or that the source has.
+func (a app) passphrase(ctx context.Context, source, prompt string) ([]byte, error) {
 	var text []byte
 	var err error
 	switch in, _ := a.In.(*os.File); {
@@ -243,11 +242,10 @@ func (a app) passphrase(ctx context.Context, source, prompt string) (string, err
 	default:
 		err = fault.Invalidf("the kit needs a passphrase: run the command at a terminal, or with --passphrase-file")
 	}
-	typed := strings.TrimSpace(string(textfile.Decode(text)))
-	if err == nil && typed == "" {
+	if word, _ := textfile.DecodeWord(text); err == nil && word == "" {
 		err = fault.Invalidf("the passphrase is empty")
 	}
-	return typed, err
+	return text, err
 }
 
 func (a app) askHidden(ctx context.Context, terminal *os.File, prompt string) ([]byte, error) {

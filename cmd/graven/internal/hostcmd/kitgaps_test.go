@@ -117,13 +117,24 @@ func TestPassphraseThatNobodyCanTypeGetsAWarning(t *testing.T) {
 	t.Parallel()
 	for text, warns := range map[string]bool{
 		"correct horse battery\r\n": false, "correct horse\nbattery\n": true,
-		strings.Repeat("\x21\x04", 12):             true, // Cyrillic in UTF-16
-		strings.Repeat("\xe1\x98\xa2", 4) + "\x89": true, // 13 Greek letters in code page 737
+		strings.Repeat("\x21\x04", 12): true, // Cyrillic in UTF-16
 	} {
 		var said strings.Builder
 		a := app{App: &ui.App{Streams: ui.Streams{In: strings.NewReader(text), Err: &said}}}
 		if _, err := a.newPassphrase(t.Context(), "-"); err != nil || (said.Len() > 0) != warns {
 			t.Errorf("%q: got %v and %q, want a warning: %t", text, err, &said, warns)
+		}
+	}
+}
+
+func TestNewPassphraseMustBeDecodable(t *testing.T) {
+	t.Parallel()
+	for text, want := range map[string]string{
+		"Gr\xfc\xdfe aus K\xf6ln": "not in UTF-8", strings.Repeat("a\x00", 12): "like UTF-16",
+	} {
+		a := app{App: &ui.App{Streams: ui.Streams{In: strings.NewReader(text)}}}
+		if _, err := a.newPassphrase(t.Context(), "-"); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: got %v, want %q", text, err, want)
 		}
 	}
 }

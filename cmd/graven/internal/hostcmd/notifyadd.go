@@ -202,11 +202,17 @@ func readSecretText(in io.Reader, file string) (_ string, err error) {
 	} else {
 		content, err = smallfile.Read(file, smallfile.MaxSecret)
 	}
-	text := strings.TrimSpace(string(textfile.Decode(content)))
-	if err == nil && text == "" {
-		err = fmt.Errorf("%s is empty", file)
+	if err != nil {
+		return "", err
 	}
-	return text, err
+	if content, err = textfile.Decode(content); err != nil {
+		return "", fmt.Errorf("%s: %w", file, err)
+	}
+	text := strings.TrimSpace(string(content))
+	if text == "" {
+		return "", fmt.Errorf("%s is empty", file)
+	}
+	return text, nil
 }
 
 func (a app) newNotifyRm() *cobra.Command {

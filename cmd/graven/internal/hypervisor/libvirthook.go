@@ -18,7 +18,6 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/fault"
-	"github.com/gravenio/graven/internal/files/smallfile"
 	"github.com/gravenio/graven/internal/settings"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
@@ -150,11 +149,11 @@ func (h *libvirtHook) graven(ctx context.Context, volume string, args ...string)
 	cmd := exec.CommandContext(ctx, self, slices.Concat([]string{"volume"}, args, []string{"-o", "json", "--", volume})...)
 	cmd.Args[0], cmd.Env = "graven", append([]string{settings.DirectFirst + "=yes"}, os.Environ()...)
 	for _, file := range []string{"volume.env", "volume-" + volume + ".env"} {
-		b, err := smallfile.Read(filepath.Join(h.root, "etc/graven", file), smallfile.MaxText)
+		more, err := settings.ReadEnvironmentFile(filepath.Join(h.root, "etc/graven", file))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return "", err
 		}
-		cmd.Env = append(cmd.Env, settings.EnvironmentFile(b)...)
+		cmd.Env = append(cmd.Env, more...)
 	}
 	var said bytes.Buffer
 	cmd.Stderr = &said

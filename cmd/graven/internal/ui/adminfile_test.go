@@ -35,7 +35,11 @@ func TestAdminFileAppliesUnlessTheUserChooses(t *testing.T) {
 		if err := cmd.ParseFlags([]string{c.flag}); err != nil {
 			t.Fatal(err)
 		}
-		if from, _ := withAdminFile(settings.Locate([]string{c.variable}, ""), cmd, file); (from.File == file) != c.applies {
+		from, err := settings.Locate([]string{c.variable}, "")
+		if err != nil {
+			t.Fatal(err)
+		}
+		if from, _ := withAdminFile(from, cmd, file); (from.File == file) != c.applies {
 			t.Errorf("%+v: the file is %q", c, from.File)
 		}
 	}

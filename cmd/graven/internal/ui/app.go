@@ -100,11 +100,11 @@ func (a *App) prepare(cmd *cobra.Command) error {
 	return a.chooseWay(cmd)
 }
 
-// chooseWay decides whether a proxy is only the second choice. A file of variables has been exported.
+// chooseWay decides whether requests to the API pass a proxy by. A file of variables has been exported.
 func (a *App) chooseWay(cmd *cobra.Command) (err error) {
-	a.directFirst = RunsForLong(cmd) || cmd.Name() == "fence-agent"
+	a.noProxy = RunsForLong(cmd) || cmd.Name() == "fence-agent"
 	if text := textfile.Word(os.Getenv(settings.DirectFirst)); text != "" {
-		if a.directFirst, err = settings.ParseBool(text); err != nil {
+		if a.noProxy, err = settings.ParseBool(text); err != nil {
 			return fault.Invalidf("%s is %q: %s", settings.DirectFirst, text, err)
 		}
 	}

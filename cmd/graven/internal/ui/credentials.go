@@ -28,7 +28,7 @@ type Credentials struct {
 	tokenFile string
 	Loaded    *identity.TLS // from Files; nil until TLS is called
 
-	directFirst bool // see App.chooseWay
+	noProxy bool // see App.chooseWay
 }
 
 // tokenVariable holds a token itself. There is no such flag, because all users of a machine
@@ -69,7 +69,10 @@ func (c *Credentials) Token() (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("--token-file: %w", err)
 	}
-	text := textfile.Word(string(textfile.Decode(b)))
+	text, err := textfile.DecodeWord(b)
+	if err != nil {
+		return "", fmt.Errorf("--token-file: %s: %w", c.tokenFile, err)
+	}
 	if !isToken(text) {
 		return "", fmt.Errorf("--token-file: %s must contain one token and nothing else", c.tokenFile)
 	}
@@ -84,7 +87,7 @@ func isToken(text string) bool {
 
 // APIOptions returns the credentials and the TLS settings for requests to the API.
 func (c *Credentials) APIOptions(endpoints []string, log *slog.Logger) (apiclient.Options, error) {
-	o := apiclient.Options{DirectFirst: c.directFirst}
+	o := apiclient.Options{NoProxy: c.noProxy}
 	needed := slices.ContainsFunc(endpoints, func(e string) bool { return strings.HasPrefix(e, "https://") })
 	t, err := c.TLS(needed, log)
 	if err != nil {

@@ -41,7 +41,10 @@ func (a *App) ApplySettings(cmd *cobra.Command, environ []string) error {
 	root := cmd.Root()
 	AsSettings(root.PersistentFlags())
 	known := SettingNames(root)
-	from := settings.Locate(environ, a.Config)
+	from, err := settings.Locate(environ, a.Config)
+	if err != nil {
+		return fault.Invalidf("config file: %s", err)
+	}
 	from, a.adminFileDenied = withAdminFile(from, cmd, AdminFile)
 	exportVariables(from.Environ)
 	for _, text := range from.DropUnknown(known, RunsForLong(cmd) || cmd.HasParent() && cmd.Parent().Name() == "doctor") {

@@ -66,7 +66,10 @@ func readHostKey(path string, from io.Reader) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	key, err := nvmewire.ParseKey(string(textfile.Decode(text)))
+	if text, err = textfile.Decode(text); err != nil {
+		return "", err
+	}
+	key, err := nvmewire.ParseKey(string(text))
 	return key.Text(), err
 }
 
