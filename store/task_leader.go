@@ -31,17 +31,17 @@ const (
 // lead stands for election and runs the background tasks while this server is the leader. After an
 // error it stands again.
 func (s *Store) lead(ctx context.Context) error {
-	for attempt := 1; ; attempt++ {
+	for pauses := etcd.Backoff(); ; {
 		begun := time.Now()
 		err := s.serveTerm(ctx)
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
 		if time.Since(begun) > s.opts.ElectionTTL {
-			attempt = 1
+			pauses.Reset()
 		}
 		s.log.Warn("the leader election failed or ended; standing for election again", "error", err)
-		if err := wait.Sleep(ctx, etcd.Backoff(attempt)); err != nil {
+		if err := wait.Sleep(ctx, pauses.NextBackOff()); err != nil {
 			return err
 		}
 	}

@@ -31,11 +31,11 @@ const (
 // feedView fills the view from a snapshot and then follows etcd's watch. It starts again after
 // errors, until ctx ends.
 func (s *Store) feedView(ctx context.Context) error {
-	for attempt := 1; ; attempt++ {
+	for pauses := etcd.Backoff(); ; {
 		ended := s.view.core.End()
 		rev, err := s.fillView(ctx, ended)
 		if err == nil {
-			attempt = 1
+			pauses.Reset()
 			err = s.followEtcd(ctx, rev+1, ended)
 		}
 		if ctx.Err() != nil {
@@ -43,7 +43,7 @@ func (s *Store) feedView(ctx context.Context) error {
 		}
 		s.view.core.SetLastError(err)
 		s.log.Warn("the view lost its connection to etcd and will be rebuilt", "error", err)
-		if err := wait.Sleep(ctx, etcd.Backoff(attempt)); err != nil {
+		if err := wait.Sleep(ctx, pauses.NextBackOff()); err != nil {
 			return err
 		}
 	}

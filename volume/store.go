@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/internal/layout"
 	"github.com/gravenio/graven/volume/internal/lookup"
@@ -49,7 +50,7 @@ var ErrStoreDown = errors.New("volume: the store does not answer")
 
 // retry calls f until it succeeds or says that the error is final.
 func (s *storeClient) retry(ctx context.Context, what string, f func(context.Context) (final bool, err error)) error {
-	pause, begun := firstRetry, time.Now()
+	pauses, begun := wait.Backoff(firstRetry, slowestRetry), time.Now()
 	var failing uint64
 	defer func() {
 		if s.life.ctx.Err() == nil { // otherwise the last report would call the store healthy
@@ -73,8 +74,12 @@ func (s *storeClient) retry(ctx context.Context, what string, f func(context.Con
 		if s.givesUp && time.Since(begun) > readerPatience {
 			return fmt.Errorf("%w: %w", ErrStoreDown, err)
 		}
+		pause := pauses.NextBackOff()
 		if pause == firstRetry {
 			s.logger.Warn("the store does not work; retrying", "op", what, "err", err)
+		}
+		if errors.Is(err, objects.ErrFull) || errors.Is(err, errOlderFirst) {
+			pause = min(pause, fullRetry)
 		}
 		t := time.NewTimer(pause)
 		select {
@@ -83,10 +88,6 @@ func (s *storeClient) retry(ctx context.Context, what string, f func(context.Con
 		case <-s.life.ctx.Done():
 		}
 		t.Stop()
-		pause = min(2*pause, slowestRetry)
-		if errors.Is(err, objects.ErrFull) || errors.Is(err, errOlderFirst) {
-			pause = min(pause, fullRetry)
-		}
 	}
 }
 

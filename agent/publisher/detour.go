@@ -107,7 +107,7 @@ func isRefusal(err error) bool { return errors.As(err, new(nbdproxy.Refusal)) }
 // this agent is isolated: a firewall may keep the proxies apart.
 func (r *routes) meetPeer(ctx context.Context, log *slog.Logger) {
 	warnings := rate.Sometimes{Interval: time.Hour}
-	for pause := time.Second; !r.metPeer.Load() && ctx.Err() == nil; {
+	for pauses := wait.Backoff(2*time.Second, time.Minute); !r.metPeer.Load() && ctx.Err() == nil; {
 		r.mu.Lock()
 		peers, changed, needless := somePeers(r.peers, "", ""), r.changed, len(r.peers) == 0 || len(r.byName) == 0
 		r.mu.Unlock()
@@ -119,7 +119,7 @@ func (r *routes) meetPeer(ctx context.Context, log *slog.Logger) {
 			continue
 		}
 		u, err := r.dialPeer(ctx, peers[0], nbdproxy.Client{Name: r.daemonID})
-		switch pause = min(2*pause, time.Minute); {
+		switch pause := pauses.NextBackOff(); {
 		case err == nil:
 			u.End()
 		case pause == time.Minute && !isRefusal(err) && ctx.Err() == nil:

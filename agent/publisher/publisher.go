@@ -134,7 +134,7 @@ func (o *Options) announceUntil(
 // follow calls changed with each new version of the routes, until ctx ends.
 func (o *Options) follow(ctx context.Context, r *routes, p *portal, changed func(*openapi.ProxyRoutes)) {
 	a, warnings := o.Announce, rate.Sometimes{Interval: 10 * time.Minute}
-	for pause := retryPause; ctx.Err() == nil; {
+	for pauses := wait.Backoff(retryPause, longestPause); ctx.Err() == nil; {
 		begun := time.Now()
 		a.Expiring = r.expiring()
 		var outdated <-chan struct{}
@@ -142,18 +142,20 @@ func (o *Options) follow(ctx context.Context, r *routes, p *portal, changed func
 		now, err := o.announceUntil(ctx, a, outdated)
 		r.noteAnswer(err)
 		if err == nil && now.Version != a.Known {
-			a.Known, pause = now.Version, retryPause
+			a.Known = now.Version
+			pauses.Reset()
 			changed(&now)
 			continue
 		}
+		pause := pauses.NextBackOff()
 		if err != nil && pause == longestPause {
 			warnings.Do(func() {
 				o.Logger.Warn("can't get the published volumes from the API; retrying", "err", err)
 			})
 		}
 		_ = wait.Sleep(ctx, pause-time.Since(begun)) // a server that stops answers at once
-		if pause = min(2*pause, longestPause); err == nil {
-			pause = retryPause
+		if err == nil {
+			pauses.Reset()
 		}
 	}
 }

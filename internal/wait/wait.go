@@ -4,10 +4,26 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"github.com/cenkalti/backoff/v5"
 )
 
 // Sleep returns nil after a time, or the cause if ctx ends first.
 func Sleep(ctx context.Context, d time.Duration) error { return Signal(nil).Sleep(ctx, d) }
+
+// Backoff returns pauses that double from first to longest. It returns a value, so that a call that succeeds at its
+// first attempt allocates nothing.
+func Backoff(first, longest time.Duration) backoff.ExponentialBackOff {
+	return backoff.ExponentialBackOff{InitialInterval: first, Multiplier: 2, MaxInterval: longest}
+}
+
+// RandomBackoff is Backoff with pauses that vary by half, so that clients that have failed together don't return
+// together.
+func RandomBackoff(first, longest time.Duration) backoff.ExponentialBackOff {
+	b := Backoff(first, longest)
+	b.RandomizationFactor = 0.5
+	return b
+}
 
 // PollPause returns how long to wait before the next poll. The pauses begin short, because most
 // results take milliseconds, and grow to 100 ms.

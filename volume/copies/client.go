@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"net/http"
 	"net/url"
 	"sync"
@@ -160,8 +159,7 @@ func (c *Client) send(ctx context.Context, method, path string, query url.Values
 
 // change sends a request without an interesting answer, and repeats it while the agent is busy.
 func (c *Client) change(ctx context.Context, method, name string, body []byte, header http.Header) error {
-	const first, most = 50 * time.Millisecond, 2 * time.Second
-	for pause := first; ; pause = min(2*pause, most) {
+	for pauses := wait.RandomBackoff(50*time.Millisecond, 2*time.Second); ; {
 		answer, err := c.request(ctx, method, "/"+name, nil, body, header.Clone())
 		if err == nil {
 			return answer.Body.Close()
@@ -169,7 +167,7 @@ func (c *Client) change(ctx context.Context, method, name string, body []byte, h
 		if !errors.Is(err, ErrBusy) {
 			return err
 		}
-		if wait.Sleep(ctx, pause/2+rand.N(pause)) != nil { // so that clients don't come back together
+		if wait.Sleep(ctx, pauses.NextBackOff()) != nil {
 			return errors.Join(err, context.Cause(ctx))
 		}
 	}

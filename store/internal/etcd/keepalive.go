@@ -181,7 +181,7 @@ var errStreamSilent = errors.New("the keep-alive stream receives no answers")
 
 // run keeps a stream open until ctx ends.
 func (k *renewer) run(ctx context.Context) error {
-	for attempt := 1; ; attempt++ {
+	for pauses := Backoff(); ; {
 		if k.forExpired {
 			select {
 			case <-k.wake: // the new stream sends all waiting requests
@@ -195,9 +195,9 @@ func (k *renewer) run(ctx context.Context) error {
 			return ctx.Err()
 		}
 		if time.Since(start) > time.Second {
-			attempt = 1
+			pauses.Reset()
 		}
-		if err := wait.Sleep(ctx, Backoff(attempt)); err != nil {
+		if err := wait.Sleep(ctx, pauses.NextBackOff()); err != nil {
 			return err
 		}
 	}

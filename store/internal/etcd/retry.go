@@ -3,8 +3,9 @@ package etcd
 import (
 	"context"
 	"errors"
-	"math/rand/v2"
 	"time"
+
+	"github.com/cenkalti/backoff/v5"
 
 	"github.com/gravenio/graven/internal/wait"
 )
@@ -15,10 +16,12 @@ const maxAttempts = 12
 // Retry calls try until it reports done, with random pauses, and returns conflict after too many
 // attempts. It also retries after ErrLeaseLost.
 func Retry(ctx context.Context, conflict error, try func() (done bool, err error)) error {
+	pauses := wait.Backoff(time.Millisecond, 50*time.Millisecond)
+	pauses.RandomizationFactor = 1 // so that the writers of one record don't meet again
 	for i := range maxAttempts {
 		if i > 0 {
-			if err := pause(ctx, i); err != nil {
-				return err
+			if err := wait.Sleep(ctx, pauses.NextBackOff()); err != nil {
+				return WrapError(ctx, "retry", err)
 			}
 		}
 		done, err := try()
@@ -31,13 +34,5 @@ func Retry(ctx context.Context, conflict error, try func() (done bool, err error
 	return conflict
 }
 
-// pause sleeps for a random time that grows with the attempts, up to 100 ms.
-func pause(ctx context.Context, attempt int) error {
-	limit := min(100*time.Millisecond, time.Millisecond<<min(attempt, 10))
-	return WrapError(ctx, "retry", wait.Sleep(ctx, rand.N(limit)))
-}
-
-// Backoff grows from 50 ms to 2 s.
-func Backoff(attempt int) time.Duration {
-	return min(2*time.Second, 50*time.Millisecond<<min(attempt-1, 6))
-}
+// Backoff returns the pauses between the attempts of a loop that needs etcd.
+func Backoff() backoff.ExponentialBackOff { return wait.Backoff(50*time.Millisecond, 2*time.Second) }

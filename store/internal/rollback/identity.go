@@ -27,7 +27,7 @@ const (
 // Establish reads the cluster's identity, or creates it if there is none. It retries until it
 // succeeds or ctx ends.
 func (s *Detector) Establish(ctx context.Context) error {
-	for attempt := 1; ; attempt++ {
+	for pauses := etcd.Backoff(); ; {
 		id, err := s.LoadIdentity(ctx, NewGeneration{})
 		if err == nil && id.Generation > 0 { // else the view could show restored records without the restore
 			err = s.view.WaitRevision(ctx, id.Mod)
@@ -40,7 +40,7 @@ func (s *Detector) Establish(ctx context.Context) error {
 			return ctx.Err()
 		}
 		s.log.Warn("the cluster's identity could not be read from etcd; retrying", "error", err)
-		if err := wait.Sleep(ctx, etcd.Backoff(attempt)); err != nil {
+		if err := wait.Sleep(ctx, pauses.NextBackOff()); err != nil {
 			return err
 		}
 	}

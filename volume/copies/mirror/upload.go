@@ -97,11 +97,11 @@ func (p *upload) send(ctx context.Context, ids []format.ID) {
 
 // sendTo sends the object to a copy. If a complete one does not take it, it gets some time: its daemon may just be restarting.
 func (p *upload) sendTo(ctx context.Context, m *member) error {
-	pause, complete := firstPause, m.registered().Complete
+	pauses, complete := wait.Backoff(firstPause, slowestPause), m.registered().Complete
 	if !complete && m.registered().Condition == Down && m.silence() > 0 { // to find that out again can take seconds
 		return m.failure(errDown)
 	}
-	for begun := time.Now(); ; pause = min(2*pause, slowestPause) {
+	for begun := time.Now(); ; {
 		if !complete {
 			if err := m.create(ctx, p.heads.survivesRestore(m.id)); err != nil { // a PUT creates no copy
 				return err
@@ -119,7 +119,7 @@ func (p *upload) sendTo(ctx context.Context, m *member) error {
 		if final || !complete || ctx.Err() != nil || max(time.Since(begun), m.silence()) > p.opts.Patience {
 			return err
 		}
-		if wait.Sleep(ctx, pause) != nil {
+		if wait.Sleep(ctx, pauses.NextBackOff()) != nil {
 			return err
 		}
 	}

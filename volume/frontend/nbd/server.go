@@ -109,7 +109,7 @@ func Serve(ctx context.Context, ln net.Listener, disk Disk, o Options) error {
 	defer cancel()
 	stop := context.AfterFunc(ctx, func() { _ = ln.Close() })
 	defer stop()
-	for pause := time.Millisecond; ; {
+	for pauses := wait.Backoff(time.Millisecond, time.Second); ; {
 		accepted, err := ln.Accept()
 		switch {
 		case ctx.Err() != nil:
@@ -121,11 +121,10 @@ func Serve(ctx context.Context, ln net.Listener, disk Disk, o Options) error {
 			return err
 		case err != nil: // such as too many open files
 			o.Logger.Warn("can't accept an NBD client; retrying", "err", err)
-			_ = wait.Sleep(ctx, pause)
-			pause = min(2*pause, time.Second)
+			_ = wait.Sleep(ctx, pauses.NextBackOff())
 			continue
 		}
-		pause = time.Millisecond
+		pauses.Reset()
 		c := s.add(ctx, accepted)
 		running.Go(func() { s.serve(c) })
 	}

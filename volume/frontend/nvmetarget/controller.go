@@ -253,11 +253,12 @@ func (c *controller) hangUp() {
 // keepPath returns the path to standby each time that it is unavailable, until the controller ends.
 func (c *controller) keepPath() {
 	t := c.admin.timing
-	for pause, returned := t.firstPause, (time.Time{}); c.await(c.lost); returned = time.Now() {
-		if pause = min(2*pause, t.maxPause); time.Since(returned) > t.maxPause {
-			pause = t.firstPause
+	pauses := wait.Backoff(t.firstPause, t.maxPause)
+	for returned := (time.Time{}); c.await(c.lost); returned = time.Now() {
+		if time.Since(returned) > t.maxPause {
+			pauses.Reset()
 		}
-		for next := pause; wait.Sleep(c.ctx, next+rand.N(next/2)) == nil; next = t.firstPause {
+		for next := pauses.NextBackOff(); wait.Sleep(c.ctx, next+rand.N(next/2)) == nil; next = t.firstPause {
 			if _, err := c.askSize(); err == nil || errors.Is(err, nbdproxy.ErrUnmapped) {
 				break
 			}
@@ -322,11 +323,11 @@ func (c *controller) followSize() {
 // awaitUnmapping learns the end of the mapping from the control plane. The gateway tells only a path that asks it, and
 // the volume may have no gateway any more when the host's next command arrives.
 func (c *controller) awaitUnmapping() {
-	const longestPause = time.Minute
-	for pause := c.admin.firstPause; ; {
+	for pauses := wait.Backoff(c.admin.firstPause, time.Minute); ; {
 		_, isKnown, changed := c.admin.find(c.mapping.Host, c.mapping.Name)
 		if isKnown {
-			if pause = c.admin.firstPause; !c.await(changed) {
+			pauses.Reset()
+			if !c.await(changed) {
 				return
 			}
 			continue
@@ -336,9 +337,8 @@ func (c *controller) awaitUnmapping() {
 			c.change(func(*path) { c.isUnmapped = true })
 			return
 		}
-		if wait.Sleep(c.ctx, pause) != nil {
+		if wait.Sleep(c.ctx, pauses.NextBackOff()) != nil {
 			return
 		}
-		pause = min(2*pause, longestPause)
 	}
 }

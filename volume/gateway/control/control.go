@@ -178,7 +178,9 @@ func (r *Reporter) record(ctx context.Context, now openapi.ReportVolumeRequest) 
 	if err := r.send(ctx, now); err != nil {
 		return err
 	}
-	for pause := recordPause; ; pause *= 2 { // the server that answers may not know of the report yet
+	// The server that answers may not know of the report yet.
+	for pauses := wait.Backoff(recordPause, troubleEvery); ; {
+		pause := pauses.NextBackOff()
 		v, err := r.find(ctx)
 		switch {
 		case err != nil:

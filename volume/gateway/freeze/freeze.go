@@ -152,8 +152,9 @@ func (f *Freezer) thaw(ctx context.Context, z *freeze) {
 		z.thawError = try()
 	}
 	close(z.tried)
-	for err, pause := z.thawError, firstPause; err != nil && wait.Sleep(ctx, pause) == nil; {
-		err, pause = try(), min(2*pause, maxPause)
+	pauses := wait.Backoff(firstPause, maxPause)
+	for err := z.thawError; err != nil && wait.Sleep(ctx, pauses.NextBackOff()) == nil; {
+		err = try()
 	}
 }
 

@@ -134,7 +134,7 @@ func Watch(ctx context.Context, socket, volume string, known error, failed func(
 	}
 	g := &Guest{Socket: socket}
 	defer g.Close()
-	for pause := firstPause; ; pause = min(2*pause, maxPause) {
+	for pauses := wait.Backoff(firstPause, maxPause); ; {
 		if g.connect(ctx) == nil {
 			err := g.ask(ctx, sayWatch+volume)
 			for ; err != nil && !errors.Is(err, errStopped) && !errors.Is(err, errPending); err = g.answer(ctx) {
@@ -149,7 +149,7 @@ func Watch(ctx context.Context, socket, volume string, known error, failed func(
 			failed(known)
 			known = nil
 		}
-		if err := wait.Sleep(ctx, pause); err != nil {
+		if err := wait.Sleep(ctx, pauses.NextBackOff()); err != nil {
 			return err
 		}
 	}

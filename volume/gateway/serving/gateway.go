@@ -103,7 +103,7 @@ func (g *Gateway) Run(ctx context.Context) error {
 	watching.Go(func() { g.watch(ctx) })
 	watching.Go(func() { g.keepAnnouncing(ctx) })
 	var due <-chan time.Time
-	for pause := firstPause; ; {
+	for pauses := wait.Backoff(firstPause, longestPause); ; {
 		if !g.rest(ctx, due) {
 			return nil
 		}
@@ -115,12 +115,13 @@ func (g *Gateway) Run(ctx context.Context) error {
 			return err
 		case err != nil:
 			g.warn(err)
-			due, pause = time.After(pause), min(2*pause, longestPause)
+			due = time.After(pauses.NextBackOff())
 			continue
 		case again:
 			g.wake.Notify()
 		}
-		due, pause = nil, firstPause
+		due = nil
+		pauses.Reset()
 	}
 }
 
@@ -151,16 +152,17 @@ func (g *Gateway) rest(ctx context.Context, due <-chan time.Time) bool {
 // watch wakes the gateway when the state changes. It does not pass the state on, which may be older by then than what the gateway has done.
 func (g *Gateway) watch(ctx context.Context) {
 	known := ""
-	for backoff := firstPause; ctx.Err() == nil; {
+	for pauses := wait.Backoff(firstPause, 2*longestPause); ctx.Err() == nil; {
 		begun, pause := time.Now(), time.Duration(0)
 		switch s, err := g.o.Control.Hosts(ctx, known); {
 		case err != nil, s.Version == known: // a server that stops answers at once
 			if errors.Is(err, ErrGone) {
 				g.wake.Notify()
 			}
-			pause, backoff = backoff-time.Since(begun), min(2*backoff, 2*longestPause)
+			pause = pauses.NextBackOff() - time.Since(begun)
 		default:
-			known, backoff = s.Version, firstPause
+			known = s.Version
+			pauses.Reset()
 			g.wake.Notify()
 		}
 		_ = wait.Sleep(ctx, pause)

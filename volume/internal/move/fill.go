@@ -87,7 +87,7 @@ func (s *Store) fill(ctx context.Context, f *filling) {
 	if err := s.begin(ctx, f.place, nil, true); err != nil {
 		return // only because ctx has ended
 	}
-	for pause := time.Second; ; {
+	for pauses := wait.Backoff(time.Second, slowestPause); ; {
 		err := s.fillOnce(ctx, f)
 		if ctx.Err() != nil {
 			return
@@ -103,7 +103,7 @@ func (s *Store) fill(ctx context.Context, f *filling) {
 		s.failed = err
 		s.mu.Unlock()
 		if err == nil {
-			pause = time.Second
+			pauses.Reset()
 			if !opening {
 				s.hooks.Load().renamed()
 			}
@@ -114,10 +114,9 @@ func (s *Store) fill(ctx context.Context, f *filling) {
 			}
 			continue
 		}
-		if wait.Sleep(ctx, pause) != nil {
+		if wait.Sleep(ctx, pauses.NextBackOff()) != nil {
 			return
 		}
-		pause = min(2*pause, slowestPause)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/objects"
 )
@@ -77,7 +78,7 @@ func (s *Store) empty(p *place) {
 
 // insist calls f until it succeeds. It returns false if the store is closed before: the next gateway goes on.
 func (s *Store) insist(failed string, f func(context.Context) error) bool {
-	for pause := time.Second; ; pause = min(2*pause, slowestPause) {
+	for pauses := wait.Backoff(time.Second, slowestPause); ; {
 		err := f(s.ctx)
 		if s.ctx.Err() != nil {
 			return false
@@ -93,7 +94,7 @@ func (s *Store) insist(failed string, f func(context.Context) error) bool {
 			s.log.Warn(failed+"; retrying", "err", err)
 		}
 		select {
-		case <-time.After(pause):
+		case <-time.After(pauses.NextBackOff()):
 		case <-s.ctx.Done():
 			return false
 		}

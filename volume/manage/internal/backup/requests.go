@@ -23,8 +23,6 @@ var errFull = errors.New("the target is full")
 const (
 	// attempts is how often a request is sent at least.
 	attempts = 4
-	// maxDoublings limits the pause between two attempts.
-	maxDoublings = 3
 )
 
 // failed names the target in an error of its store, and gives the error a kind. It drops the causes: a job must not
@@ -56,6 +54,7 @@ func (t *Target) failed(err error) error {
 // repeat sends a request again after an error that may pass.
 func (t *Target) repeat(ctx context.Context, request func() error) error {
 	defer t.outage.Store(nil)
+	pauses := wait.Backoff(t.pause, 8*t.pause)
 	for n, begun := 1, time.Now(); ; n++ {
 		cause := request()
 		err := t.failed(cause)
@@ -67,7 +66,7 @@ func (t *Target) repeat(ctx context.Context, request func() error) error {
 		}
 
 		t.outage.Store(&err)
-		if wait.Sleep(ctx, t.pause<<min(n-1, maxDoublings)) != nil {
+		if wait.Sleep(ctx, pauses.NextBackOff()) != nil {
 			return err
 		}
 	}
