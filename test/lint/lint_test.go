@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -53,6 +54,21 @@ func upward(table []Package) (problems []string) {
 		below[row.Path] = true
 	}
 	return problems
+}
+
+func TestInternalImportsNoPart(t *testing.T) {
+	t.Parallel()
+	for _, row := range Table() {
+		if !strings.HasPrefix(row.Path, "internal/") {
+			continue
+		}
+		for _, target := range slices.Concat(row.Imports, row.Tests) {
+			isShared := strings.HasPrefix(target, "internal/") || strings.HasPrefix(target, "test/")
+			if !isShared && target != "openapi" {
+				t.Errorf("%s imports %s: move it into the folder of that part", row.Path, target)
+			}
+		}
+	}
 }
 
 // TestPlanesStayApart states what the table is for: however packages are added,
