@@ -321,7 +321,7 @@ unless-passed = mkdir -p $(TEST_RESULTS); $(PASSED) suite $(2) $(1) $(MAKE) --no
 
 # The pages whose commands the suites run, or that a package names.
 INSTALLED_PAGES := README.md docs/operate docs/volumes docs/integrate/proxmox.md
-REAL_PAGES := docs/integrate/kubernetes.md docs/operate/distributions.md docs/reference/older-releases.md docs/volumes/attach.md
+REAL_PAGES := docs/integrate/kubernetes.md docs/operate/distributions.md docs/volumes/attach.md
 
 .PHONY: installations-unless-passed
 installations-unless-passed: $(PASSED)

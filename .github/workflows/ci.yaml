@@ -141,4 +141,4 @@ jobs:
           GH_TOKEN: ${{ github.token }}
         run: |
           (cd bin/packages && sha256sum -- * >../SHA256SUMS)
-          gh release create "$GITHUB_REF_NAME" --verify-tag --notes "See docs/reference/releases.md." bin/packages/* bin/SHA256SUMS
+          gh release create "$GITHUB_REF_NAME" --verify-tag --notes "See CHANGELOG.md." bin/packages/* bin/SHA256SUMS

@@ -39,6 +39,7 @@ contents:
   - {src: "${FILES}/completion/graven.fish", dst: /usr/share/fish/vendor_completions.d/graven.fish, expand: true}
   - {src: LICENSE, dst: /usr/share/doc/graven/copyright, file_info: {mode: 0644}}
   - {src: README.md, dst: /usr/share/doc/graven/README.md, file_info: {mode: 0644}}
+  - {src: CHANGELOG.md, dst: /usr/share/doc/graven/CHANGELOG.md, file_info: {mode: 0644}}
   - {src: docs, dst: /usr/share/doc/graven/docs, type: tree}
 scripts:
   preinstall: deploy/package/preinstall

@@ -12,7 +12,7 @@ var list string
 
 // Release is a line of releases.txt.
 type Release struct {
-	Version string // such as 0.6.0
+	Version string // such as 0.12.0
 	Commit  string // abbreviated; "" for the version of this source
 }
 

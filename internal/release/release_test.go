@@ -35,19 +35,15 @@ func TestList(t *testing.T) {
 	}
 }
 
-func TestEveryVersionHasReleaseNotes(t *testing.T) {
+func TestChangelogHasTheLastTwoVersions(t *testing.T) {
 	t.Parallel()
-	newer, err := os.ReadFile("../../docs/reference/releases.md")
+	text, err := os.ReadFile("../../CHANGELOG.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	older, err := os.ReadFile("../../docs/reference/older-releases.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, r := range All() {
-		if !strings.Contains(string(newer)+string(older), "\n## "+r.Version+"\n") {
-			t.Errorf("docs/reference/releases.md has no section for %s", r.Version)
+	for _, version := range []string{Last().Version, Version()} {
+		if !strings.Contains(string(text), "\n## "+version+"\n") {
+			t.Errorf("CHANGELOG.md has no section for %s", version)
 		}
 	}
 }

@@ -22,13 +22,6 @@ func (s *Site) Serves(srv *fleet.Server, program string) {
 	s.OK(srv.Ready(s.Ctx()))
 }
 
-// Releases with a certain lack. internal/release has their commits, and knows the last release.
-const (
-	FirstVolumes = "0.2.0" // the last one that makes volumes of format version 1
-
-	FirstEncryption = "0.10.0" // the last one whose flatten keeps plain blocks
-)
-
 // ReleasedProgram builds the program of a release from its commit. It stays in the folder GRAVEN_RELEASES, or else in the user's cache.
 func ReleasedProgram(t *testing.T, version string) string {
 	t.Helper()

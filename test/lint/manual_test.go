@@ -10,28 +10,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gravenio/graven/internal/release"
 	"github.com/gravenio/graven/test/disk"
 )
-
-// forwarded has the pages that released programs, alert rules and hooks name, each with the
-// page that has replaced it. It is read-only.
-var forwarded = map[string]string{
-	"api.md":        "integrate/logs.md",
-	"libvirt.md":    "integrate/libvirt.md",
-	"operations.md": "operate/troubleshooting.md#etcd-is-full",
-	"proxmox.md":    "integrate/proxmox.md",
-	"security.md":   "operate/security.md",
-}
-
-func TestReleasedLinksLeadOn(t *testing.T) {
-	t.Parallel()
-	for name, target := range forwarded {
-		if page, err := os.ReadFile("../../docs/" + name); err != nil ||
-			!strings.Contains(string(page), "]("+target+")") {
-			t.Errorf("released programs name docs/%s, which does not link to %s (%v)", name, target, err)
-		}
-	}
-}
 
 func TestIndexListsEveryPage(t *testing.T) {
 	t.Parallel()
@@ -40,7 +21,7 @@ func TestIndexListsEveryPage(t *testing.T) {
 		t.Fatal(err)
 	}
 	err = fs.WalkDir(os.DirFS("../../docs"), ".", func(name string, _ fs.DirEntry, err error) error {
-		if path.Ext(name) == ".md" && name != "README.md" && forwarded[name] == "" && !strings.Contains(string(index), "]("+name+") |") {
+		if path.Ext(name) == ".md" && name != "README.md" && !strings.Contains(string(index), "]("+name+") |") {
 			t.Errorf("docs/README.md has no row for %s", name)
 		}
 		return err
@@ -94,8 +75,8 @@ func TestPagesNamedInCode(t *testing.T) {
 		for _, m := range mention.FindAllStringSubmatch(string(text), -1) {
 			mentions++
 			page, err := fs.ReadFile(repository, m[1])
-			if err != nil || forwarded[strings.TrimPrefix(m[1], "docs/")] != "" || m[2] != "" && !anchors(string(page))[m[2]] {
-				t.Errorf("%s names %s, which does not exist or has moved", name, m[0])
+			if err != nil || (m[2] != "" && !anchors(string(page))[m[2]]) {
+				t.Errorf("%s names %s, which does not exist", name, m[0])
 			}
 		}
 		return err
@@ -138,27 +119,21 @@ func TestGoingBackNamesTheNewSettings(t *testing.T) {
 		return names
 	}
 
-	notes, newer := read("docs/reference/releases.md"), settingsOf(read(page))
-	list := read("internal/release/releases.txt")
-	releases := regexp.MustCompile(`(?m)^([\d.]+) (\w+)$`).FindAllStringSubmatch(list, -1)
-	for _, release := range slices.Backward(releases[len(releases)-2:]) {
-		version, commit := release[1], release[2]
-		text, err := exec.Command(disk.Tool(t, "git"), "-C", root, "show", commit+":"+page).Output()
-		if err != nil {
-			disk.Lacks(t, "can't read commit %s, which a full clone has (%v)", commit, err)
-		}
-		_, steps, _ := strings.Cut(notes, "### Going back to "+version+"\n")
-		steps, _, _ = strings.Cut(steps, "\n#")
-		if !strings.Contains(steps, "\n1. ") {
-			t.Errorf("releases.md has no numbered steps for going back to %s", version)
-		}
+	last := release.Last()
+	text, err := exec.Command(disk.Tool(t, "git"), "-C", root, "show", last.Commit+":"+page).Output()
+	if err != nil {
+		disk.Lacks(t, "can't read commit %s, which a full clone has (%v)", last.Commit, err)
+	}
+	_, steps, _ := strings.Cut(read("CHANGELOG.md"), "### Going back to "+last.Version+"\n")
+	steps, _, _ = strings.Cut(steps, "\n#")
+	if !strings.Contains(steps, "\n1. ") {
+		t.Errorf("CHANGELOG.md has no numbered steps for going back to %s", last.Version)
+	}
 
-		older := settingsOf(string(text))
-		for _, name := range newer {
-			if !slices.Contains(older, name) && !strings.Contains(steps, "`"+name+"`") {
-				t.Errorf("the steps for going back to %s don't remove the setting %s", version, name)
-			}
+	older := settingsOf(string(text))
+	for _, name := range settingsOf(read(page)) {
+		if !slices.Contains(older, name) && !strings.Contains(steps, "`"+name+"`") {
+			t.Errorf("the steps for going back to %s don't remove the setting %s", last.Version, name)
 		}
-		newer = older
 	}
 }

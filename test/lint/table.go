@@ -561,9 +561,7 @@ func Table() []Package {
 			"internal/volumes/claim", "internal/volumes/limits", "internal/volumes/schedule", "openapi",
 		}},
 		// The bounds and defaults of a new volume, and its limits as users type them.
-		{Path: "internal/volumes/limits", Imports: []string{"internal/fault", "openapi"}, Tests: []string{
-			"volume/format",
-		}},
+		{Path: "internal/volumes/limits", Imports: []string{"internal/fault", "openapi"}},
 		// The bytes of a volume's records and objects.
 		{Path: "volume/format", Pure: true, Imports: []string{"pmemlog/crc32c"}},
 		// The guests' requests, the appends, the stores' lag and the space of the last hour, in memory.
@@ -716,7 +714,7 @@ func Table() []Package {
 		// Waits for a condition.
 		{Path: "test/await", Harness: true},
 		// The rules for this code.
-		{Path: "test/lint", Harness: true},
+		{Path: "test/lint", Harness: true, Tests: []string{"internal/release"}},
 		// Runs tests against a weakened source.
 		{Path: "test/mutate", Harness: true, Imports: []string{"test/testseed"}},
 		// Connections of another user.

@@ -11,7 +11,7 @@ import (
 // The data of 0.10.0 does not say which volumes have plain blocks, and its flatten has kept them.
 func TestPlaintextOfReleased(t *testing.T) {
 	e2e.Long(t)
-	r := openProtection(t, filepath.Join(protectionArchives, e2e.FirstEncryption+".tar.gz"))
+	r := openProtection(t, filepath.Join(protectionArchives, "0.10.0.tar.gz")) // its flatten has kept plain blocks
 	awaitPlaintext := func(name, want string) {
 		t.Helper()
 		await.Until(t, "the plaintext of volume "+name+" is "+want, func() bool {

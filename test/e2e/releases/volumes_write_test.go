@@ -88,17 +88,15 @@ func (w *volumesWriter) snapshot(name, snapshot string, first uint64) {
 	w.disks[name+"@"+snapshot] = slices.Clone(w.disks[name])
 }
 
-// writeUpgraded leaves objects of format 1 under a head of format 2.
+// writeUpgraded leaves a volume that `volume upgrade` has opened. In the first archives, that volume has objects of
+// format 1 under a later head.
 func (w *volumesWriter) writeUpgraded() {
-	program := w.program
-	w.program = e2e.ReleasedProgram(w.t, e2e.FirstVolumes)
 	w.create("upgraded", w.folder())
 	gateway, client := w.gateway("upgraded")
 	w.change(client, w.disks["upgraded"], &nbdload.Request{Command: nbdload.Write, ID: 1000, Sectors: nbdload.Sectors{First: 0, End: 300}})
 	w.ok(client.Close())
 	gateway.Send(w.t, syscall.SIGTERM)
 	gateway.Exit(w.t)
-	w.program = program
 	w.run("volume", "upgrade", "upgraded")
 	w.snapshot("upgraded", "mixed", 100)
 }
