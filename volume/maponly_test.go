@@ -139,7 +139,9 @@ func TestMapIsNoCheckpoint(t *testing.T) {
 			}
 		}
 
-		lose(t, store, v, newest.Full())
+		for _, s := range v.state.top().Snapshots {
+			lose(t, store, v, s.Full())
+		}
 		if c, err := Check(ctx, store, id, "", func(_, _ int64) {}); err != nil || len(c.Damaged) != 1 {
 			t.Errorf("a check of maps alone: %+v, %v", c, err)
 		}
@@ -176,4 +178,42 @@ func TestRecoverFromMapOnlySnapshot(t *testing.T) {
 			wantChange(t, v, i)
 		}
 	})
+}
+
+// Deleting the newest snapshots, as each backup does with its own, leaves a checkpoint from which a recovery can start.
+func TestRecoverAfterTheNewestSnapshotsAreDeleted(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ taken, deleted, recovered int }{{2, 1, 1}, {6, 2, 4}, {6, 4, 1}} {
+		synctest.Test(t, func(t *testing.T) {
+			d, store := newSpace(t, 64<<20, func(*Options) {})
+			v := d.open()
+			var ids []format.ID
+			for i := range c.taken {
+				ids = append(ids, d.change(v, i))
+			}
+			for _, id := range ids[c.taken-c.deleted:] {
+				if err := v.DeleteSnapshot(t.Context(), id); err != nil {
+					t.Fatal(err)
+				}
+			}
+			time.Sleep(time.Minute)
+			kill(v)
+			lose(t, store, v, v.state.layout.Head().Checkpoint)
+			d.log = newRingLog(64 << 20)
+			if r := d.recoverDisk(""); r.Missing > 0 {
+				t.Errorf("%+v: got %+v, want no missing objects", c, r)
+			}
+
+			v = d.open()
+			defer kill(v)
+			for i := range c.recovered {
+				wantChange(t, v, i)
+			}
+			time.Sleep(time.Minute)
+			found, err := Check(t.Context(), store, v.opts.ID, v.Stats().Checkpoint, func(_, _ int64) {})
+			if err != nil || len(found.Damaged) > 0 {
+				t.Errorf("%+v: got %+v and %v, want no damage", c, found, err)
+			}
+		})
+	}
 }

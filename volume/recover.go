@@ -94,6 +94,7 @@ func FindRecovery(ctx context.Context, o Options, recorded string) (*Recovery, e
 			r.Missing++
 		}
 	}
+	r.forgetDroppedFull(objects)
 	r.countShared(ctx)
 	if err := r.follow(ctx, head, segments); err != nil {
 		return nil, err
@@ -104,6 +105,17 @@ func FindRecovery(ctx context.Context, o Options, recorded string) (*Recovery, e
 	r.joinLog(head)
 	r.fit()
 	return r, nil
+}
+
+// forgetDroppedFull corrects an old checkpoint, which lists full checkpoints that later snapshots have made needless.
+func (r *Recovery) forgetDroppedFull(listed map[format.Name]bool) {
+	for i := range r.top.Snapshots {
+		s := &r.top.Snapshots[i]
+		isListed := func(kind format.Kind) bool {
+			return listed[format.Name{Volume: r.v.opts.ID, Kind: kind, Number: s.Full()}]
+		}
+		s.KeepsFull = s.KeepsFull && slices.ContainsFunc(lookup.Kinds[:], isListed)
+	}
 }
 
 // countShared counts a clone's missing shared objects. Their store may be unavailable, which does

@@ -6,8 +6,27 @@ import (
 	"github.com/gravenio/graven/volume/format"
 )
 
-// Only the newest map-only snapshot also keeps its full checkpoint. A recovery starts from that
-// checkpoint if both copies of the volume's newest checkpoint are lost.
+// A recovery can't start from a map. If both copies of the volume's newest checkpoint are lost, it starts from the full
+// checkpoint of a snapshot. So a few map-only snapshots also keep theirs. One would not do, because a backup or a user
+// often deletes the newest snapshot, and a policy deletes the oldest.
+
+// newestFull is how many of the newest snapshots keep their full checkpoints, beside the oldest that has one.
+const newestFull = 3
+
+// thinFull deletes the full checkpoints that a further snapshot makes needless.
+func (m *Merge) thinFull() {
+	var keepers []*format.Snapshot
+	for i := range m.Top.Snapshots {
+		if s := &m.Top.Snapshots[i]; s.Deleted {
+			m.dropFull(s)
+		} else if s.KeepsFull {
+			keepers = append(keepers, s)
+		}
+	}
+	for i := 1; i < len(keepers)-(newestFull-1); i++ {
+		m.dropFull(keepers[i])
+	}
+}
 
 // wantsMapOnly reports whether the snapshot that this checkpoint adds is map-only. A volume with one
 // such snapshot gets no other kind, whichever gateway or command takes the next snapshot.

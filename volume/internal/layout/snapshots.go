@@ -191,9 +191,7 @@ func (m *Merge) finishSnapshots() {
 	if r == nil || slices.ContainsFunc(m.records, func(d *format.SnapshotRecord) bool { return d.Delete && d.ID == r.ID && d.End > r.End }) {
 		return
 	}
-	for i := range m.Top.Snapshots {
-		m.dropFull(&m.Top.Snapshots[i])
-	}
+	m.thinFull()
 	m.addsMap = m.wantsMapOnly()
 	own, _ := m.Map()
 	m.Top.Snapshots = append(m.Top.Snapshots, format.Snapshot{
