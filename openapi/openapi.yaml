@@ -4247,8 +4247,8 @@ components:
           writer: *writer
           created_at: '2026-05-04T08:30:00Z'
           volume: v1
-        initial_format: 2
-        report: {at: '2026-05-04T09:30:00Z', used_bytes: 3221225472, stored_bytes: 2147483648, freeing_bytes: 16777216, unstored_bytes: 0, format_version: 2}
+        initial_format: 3
+        report: {at: '2026-05-04T09:30:00Z', used_bytes: 3221225472, stored_bytes: 2147483648, freeing_bytes: 16777216, unstored_bytes: 0, format_version: 3}
         created_at: '2026-05-04T08:30:00Z'
     VolumeList: {value: {items: [*volume], default_store: 'file:///var/lib/graven/volumes'}}
     Space:
@@ -5350,7 +5350,7 @@ components:
         format_version:
           type: integer
           format: int32
-          description: The format that the volume gets at least; 2 if absent. Format 3 is for volumes on store disks.
+          description: The format that the volume must get at least; 2 if absent. Each open gives a volume format 3.
           minimum: 2
           maximum: 3
         with_snapshots:
@@ -6748,8 +6748,8 @@ components:
           type: integer
           format: int32
           description: |
-            The format in which the volume's first gateway makes the disk; `format_version` in the report says what it has now.
-            It becomes 3 when the first gateway or an upgrade gives the volume that format.
+            The format that the volume has at least; `format_version` in the report says what it has now. It is 3 for a
+            new volume, and becomes 3 when a stored volume is opened.
           minimum: 0
         report:
           type: object
@@ -7597,8 +7597,7 @@ components:
           type: integer
           format: int32
           description: |
-            The format of the volume in its store. In a volume of format 1, garbage collection deletes only the
-            objects without live blocks; `graven volume upgrade` changes that.
+            The format of the volume in its store. Each open gives a volume format 3.
           minimum: 0
         uncopied_bytes: &uncopied
           type: integer
@@ -8248,7 +8247,7 @@ components:
           description: Set with `volume` by a writer that is no gateway, and changes what the disk holds. It sets `rewritten` for the volume's hosts.
         upgrades:
           type: boolean
-          description: Set with `volume` by a writer that upgrades the volume to format 3. The open raises `initial_format` to 3 if the cluster allows that.
+          description: Writers of 0.12.0 send it. It has no effect, because each open raises `initial_format` to 3.
         takes_jobs:
           type: array
           x-go-type-skip-optional-pointer: false

@@ -3431,7 +3431,7 @@ type JobRequest struct {
 	// Force Promote without the last writes of the other site, which is lost.
 	Force bool `json:"force,omitempty,omitzero"`
 
-	// FormatVersion The format that the volume gets at least; 2 if absent. Format 3 is for volumes on store disks.
+	// FormatVersion The format that the volume must get at least; 2 if absent. Each open gives a volume format 3.
 	FormatVersion int32 `json:"format_version,omitempty,omitzero"`
 
 	// From A snapshot of a volume, each by its ID or name.
@@ -4204,7 +4204,7 @@ type OpenLogRequest struct {
 	// begun a tenure since.
 	TenureEpoch int64 `json:"tenure_epoch,omitempty,omitzero"`
 
-	// Upgrades Set with `volume` by a writer that upgrades the volume to format 3. The open raises `initial_format` to 3 if the cluster allows that.
+	// Upgrades Writers of 0.12.0 send it. It has no effect, because each open raises `initial_format` to 3.
 	Upgrades bool `json:"upgrades,omitempty,omitzero"`
 
 	// Volume Set by the gateway of a volume; others can't open the volume's log, except to recover it.
@@ -5523,8 +5523,7 @@ type ReportVolumeRequest struct {
 	// Example: 3
 	Epoch Epoch `json:"epoch"`
 
-	// FormatVersion The format of the volume in its store. In a volume of format 1, garbage collection deletes only the
-	// objects without live blocks; `graven volume upgrade` changes that.
+	// FormatVersion The format of the volume in its store. Each open gives a volume format 3.
 	FormatVersion int32 `json:"format_version,omitempty,omitzero"`
 
 	// FreeingBytes The part of `stored_bytes` that the disk no longer needs and that is about to be deleted, as far as is known.
@@ -6633,8 +6632,8 @@ type Volume struct {
 	// and on daemons with the volume's labels. Absent for other stores, and for a volume that was never opened.
 	IndependentCopies *int32 `json:"independent_copies,omitempty"`
 
-	// InitialFormat The format in which the volume's first gateway makes the disk; `format_version` in the report says what it has now.
-	// It becomes 3 when the first gateway or an upgrade gives the volume that format.
+	// InitialFormat The format that the volume has at least; `format_version` in the report says what it has now. It is 3 for a
+	// new volume, and becomes 3 when a stored volume is opened.
 	InitialFormat int32 `json:"initial_format,omitempty,omitzero"`
 
 	// Limits Limits on all of a volume's clients together. An absent member is no limit.
@@ -7004,8 +7003,7 @@ type VolumeReport struct {
 	// be read, or why the volume can't be opened.
 	Damage string `json:"damage,omitempty,omitzero"`
 
-	// FormatVersion The format of the volume in its store. In a volume of format 1, garbage collection deletes only the
-	// objects without live blocks; `graven volume upgrade` changes that.
+	// FormatVersion The format of the volume in its store. Each open gives a volume format 3.
 	FormatVersion int32 `json:"format_version,omitempty,omitzero"`
 
 	// FreeingBytes The part of `stored_bytes` that the disk no longer needs and that is about to be deleted, as far as is known.

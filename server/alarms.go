@@ -26,6 +26,8 @@ type alarm struct {
 	items []string
 	// obstacle, unless "", says why no host may go down, although the cluster itself has its redundancy.
 	obstacle string
+	// isOwnCause says that the detail has the cause and the remedy, which are not the usual ones of its kind.
+	isOwnCause bool
 }
 
 func newAlarm(kind openapi.AlarmKind, detail string) alarm {

@@ -116,6 +116,10 @@ func (in *incident) isAboutStore() bool {
 // describe sets the cause and the steps by the rules of the incident's kind. It returns when it began, if the cause has room for that.
 func (in *incident) describe(out *openapi.Incident) (since time.Time) {
 	first, one, many := in.own[0], in.rules.one, in.rules.many
+	if first.isOwnCause {
+		out.Cause, out.Steps = first.Detail, steps{}
+		return first.since
+	}
 	if first.Kind == openapi.AlarmStoreDisk && first.place == failedDisk {
 		one, many = "the disk for volumes of daemon {daemon} has failed", "{n} disks for volumes have failed"
 	} else {

@@ -346,6 +346,9 @@ func problemOf(err error) openapi.Problem {
 		return p
 	case openapi.ProblemUnavailable:
 		p.Detail = "etcd can't be reached or refuses writes, or this server's view of it is out of date; retry"
+		if errors.Is(err, store.ErrOldPrograms) {
+			p.Detail = unprefixed(err)
+		}
 		return p
 	}
 	p.Detail = unprefixed(err)

@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -168,7 +169,7 @@ func serverAlarms(ready error, h store.EtcdHealth) []alarm {
 	var out []alarm
 	if ready != nil {
 		a := newAlarm(openapi.AlarmNotReady, unprefixed(ready))
-		a.reason = a.Detail
+		a.reason, a.isOwnCause = a.Detail, errors.Is(ready, store.ErrOldPrograms)
 		out = append(out, a)
 	}
 	return append(out, etcdAlarms(h)...)

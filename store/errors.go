@@ -6,6 +6,8 @@ import "github.com/gravenio/graven/store/internal/refuse"
 var (
 	// ErrUnavailable: etcd did not answer in time, or has no quorum or no space.
 	ErrUnavailable = refuse.ErrUnavailable
+	// ErrOldPrograms: this server waits for the upgrade of other programs. It is also ErrUnavailable.
+	ErrOldPrograms = refuse.As(ErrUnavailable, "store: programs that are too old run in the cluster")
 	// ErrNoSpace: etcd has reached its quota and refuses writes. It is also ErrUnavailable: the
 	// write that reaches the quota takes effect although etcd returns an error.
 	ErrNoSpace = refuse.ErrNoSpace

@@ -68,8 +68,8 @@ func (v *View) admit() error {
 	names := v.t.tooOld()
 	v.core.RUnlock()
 	if len(names) > 0 {
-		return refuse.As(ErrUnavailable, "this server does not run beside programs older than %s: "+
-			"first upgrade %s to %[1]s", release.Oldest, words.List(names))
+		return refuse.As(ErrOldPrograms, "this server does not run beside programs older than %s: "+
+			"first upgrade %s to %[1]s, without --allow-downgrade", release.Oldest, words.List(names))
 	}
 	v.isAdmitted.Store(true)
 	return nil
@@ -125,7 +125,8 @@ func (s *Store) dismissOldServers(ctx context.Context) {
 		tx := s.db.Begin()
 		tx.Delete(key)
 		if tx.Commit(ctx) == nil { // otherwise the next check repeats it
-			s.log.Warn("an API server is too old for this cluster, and takes no part in it: upgrade it",
+			s.log.Warn("an API server is too old for this cluster, and takes no part in its election: "+
+				"upgrade it, or start it without --allow-downgrade",
 				"server", name, "oldest", release.Oldest)
 		}
 	}

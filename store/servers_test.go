@@ -73,7 +73,7 @@ func TestWhichProgramsHoldUpAStart(t *testing.T) {
 		"an old server":                      {4, old, "0.12.0", true, 3, "server h1"},
 		"an old server that has stopped":     {5, old, "0.11.0", true, 2, ""},
 		"the predecessor":                    {4, predecessor, "0.12.0+9.gabcdef0", true, 3, ""},
-		"the predecessor, ready to go back":  {1, downgrading, "0.12.0", true, 3, ""},
+		"a server with --allow-downgrade":    {1, downgrading, "0.12.0", true, 3, "server h1"},
 		"an old agent":                       {5, predecessor, "0.11.0+9.gabcdef0", true, 3, "agent d1"},
 		"an old agent that is down":          {4, predecessor, "0.11.0", false, 3, ""},
 		"a user's daemon":                    {4, predecessor, "v0.1.0", true, 3, ""},
@@ -113,7 +113,8 @@ func TestServerWaitsForOldServers(t *testing.T) {
 	await.Until(t, "the server names the old one", func() bool {
 		return strings.Contains(fmt.Sprint(s.Ready()), "first upgrade server old to "+release.Oldest)
 	})
-	check(t, answered(s.View().Filled(), ErrUnavailable), equal("etcd's revision", etcdRevision(t, s), before))
+	check(t, answered(s.View().Filled(), ErrUnavailable), answered(s.Ready(), ErrOldPrograms))
+	check(t, equal("etcd's revision", etcdRevision(t, s), before))
 	putAll(t, s, stoppedServer("old")...)
 	check(t, s.WaitReady(ctx), equal("version", recordedCluster(t, s).V, schema.ClusterVersion))
 

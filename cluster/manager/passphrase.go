@@ -1,12 +1,13 @@
 package manager
 
 import (
+	"encoding/binary"
 	"slices"
 	"strings"
+	"unicode/utf16"
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding/charmap"
-	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/unicode/norm"
 
 	"github.com/gravenio/graven/internal/files/textfile"
@@ -23,20 +24,35 @@ func spellings(given []byte) []string {
 	if !utf8.ValidString(text) { // kits of 0.12.0 have such bytes as Windows-1252, in which each byte has a character
 		words, _ = charmap.Windows1252.NewDecoder().String(text)
 	}
-	return slices.Compact([]string{norm.NFC.String(words), text}) // kits of 0.11.0 have the text as it is
+	all := []string{norm.NFC.String(words), text} // kits of 0.11.0 have the text as it is
+	if decoded, err := textfile.Decode(given); err == nil {
+		all = slices.Insert(all, 0, norm.NFC.String(strings.TrimSpace(string(decoded))))
+	}
+	return slices.Compact(all)
 }
 
-// storedText decodes a passphrase as for the kits of 0.11.0 and 0.12.0. They took an even number of bytes for UTF-16 if
-// one of the first two was zero, and never an odd number.
+// storedText decodes a passphrase exactly as for the kits of 0.11.0 and 0.12.0, which also took files of random bytes.
+// Any other decoder differs for some of these, and would lock their kits.
 func storedText(given []byte) string {
-	switch start := string(given[:min(2, len(given))]); {
-	case len(given)%2 != 0:
-		given = append([]byte("\n"), strings.TrimPrefix(string(given), "\uFEFF")...) // the line feed hides a mark
-	case strings.IndexByte(start, 0) == 1:
-		given, _ = unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM).NewDecoder().Bytes(given)
-	case strings.LastIndexByte(start, 0) == 0:
-		given, _ = unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM).NewDecoder().Bytes(given)
+	text := string(given)
+	if len(given) >= 2 && len(given)%2 == 0 {
+		switch {
+		case strings.HasPrefix(text, "\xff\xfe"):
+			text = fromUTF16(given[2:], binary.LittleEndian)
+		case strings.HasPrefix(text, "\xfe\xff"):
+			text = fromUTF16(given[2:], binary.BigEndian)
+		case given[0] != 0 && given[1] == 0:
+			text = fromUTF16(given, binary.LittleEndian)
+		case given[0] == 0 && given[1] != 0:
+			text = fromUTF16(given, binary.BigEndian)
+		}
 	}
-	text, _ := textfile.Decode(given) // also with zero bytes
-	return strings.TrimSpace(string(text))
+	text = strings.TrimPrefix(text, "\uFEFF")
+	return strings.TrimSpace(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text))
+}
+
+func fromUTF16(b []byte, order binary.ByteOrder) string {
+	units := make([]uint16, len(b)/2)
+	_, _ = binary.Decode(b, order, units) // b has that size
+	return string(utf16.Decode(units))
 }

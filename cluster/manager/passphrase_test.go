@@ -55,6 +55,8 @@ func TestStoredKitsOpenWithThePassphraseAsItWasGiven(t *testing.T) {
 		"a\r\nb\rc":                   {"a\nb\nc", "a\nb\nc"},
 		"\xff\xfea\x00\xfc\x00\n\x00": {"a\u00fc", "a\u00fc"},
 		"\xff\xfea\x00\n":             {"\xff\xfea\x00", "\u00ff\u00fea\x00"},
+		"a\x00\x8e\xdd\x0d\xdc":       {"a\ufffd\ufffd", "a\ufffd\ufffd"},
+		"\xff\xfe\xff\xfea\x00":       {"a", "a"},
 		"a\x00\xfc\x00":               {"a\u00fc", "a\u00fc"},
 		"\x00a\x00\xfc":               {"a\u00fc", "a\u00fc"},
 		"\x00\x00ab":                  {"\x00\x00ab", "\x00\x00ab"},

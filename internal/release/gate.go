@@ -18,5 +18,6 @@ func IsTooOldAgent(reported string) bool {
 	return IsBefore(reported, Oldest) && !IsBefore(reported, firstNumbered) && reported[0] != 'v'
 }
 
-// IsTooOldServer reports whether an API server that has announced a level is older than [Oldest].
-func IsTooOldServer(level int) bool { return level < PredecessorLevel && level != downgradingLevel }
+// IsTooOldServer reports whether an API server that has announced a level may be older than [Oldest]. With
+// --allow-downgrade, a server of that release announces the level of much older ones.
+func IsTooOldServer(level int) bool { return level < PredecessorLevel }

@@ -30,13 +30,9 @@ package release
 //   - A disk above volume.largeDisk begins with a checkpoint, whose encoding its gateways continue.
 //   - A description has some options at its top level instead of in its spec, where its adoption reads them.
 
-const (
-	// PredecessorLevel is the level that its API servers announce. They withhold features while a server announces
-	// less, or nothing.
-	PredecessorLevel = 7
-	// downgradingLevel is what they announce with --allow-downgrade. They read the cluster's record nevertheless.
-	downgradingLevel = 2
-)
+// PredecessorLevel is the level that its API servers announce. They withhold features while a server announces less, or
+// nothing.
+const PredecessorLevel = 7
 
 // ClientLevel is the client_level that its servers need from agents, gateways and commands. They also read it from the
 // records of logs and disks. Programs before [Oldest] send a lower level, by which the servers recognize them.

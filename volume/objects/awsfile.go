@@ -2,6 +2,8 @@ package objects
 
 import (
 	"errors"
+	"maps"
+	"strings"
 
 	"gopkg.in/ini.v1"
 
@@ -18,16 +20,26 @@ func awsProfile(content []byte, profile string) (map[string]string, error) {
 	// As in the AWS tools, a value may have #, ;, quotes and backslashes.
 	file, err := ini.LoadSources(ini.LoadOptions{
 		InsensitiveKeys: true, IgnoreInlineComment: true, IgnoreContinuation: true, PreserveSurroundedQuote: true,
-		SkipUnrecognizableLines: true,
+		AllowNestedValues: true, SkipUnrecognizableLines: true,
 	}, text)
 	if err != nil {
 		return nil, errors.New(
 			"it is no AWS credentials file") // the library's error quotes a line, which may have a key
 	}
-	for _, name := range []string{profile, "profile " + profile, `profile "` + profile + `"`} {
-		if section, err := file.GetSection(name); err == nil {
-			return section.KeysHash(), nil
+	values := map[string]string{}
+	for _, section := range file.Sections() {
+		if profileOf(section.Name()) == profile {
+			maps.Copy(values, section.KeysHash())
 		}
 	}
-	return map[string]string{}, nil
+	return values, nil
+}
+
+// profileOf returns the profile of a section: ~/.aws/config writes [profile NAME], with the name maybe in quotes.
+func profileOf(section string) string {
+	name, ok := strings.CutPrefix(strings.TrimSpace(section), "profile ")
+	if !ok {
+		return section
+	}
+	return strings.Trim(strings.TrimSpace(name), `"'`)
 }

@@ -664,7 +664,8 @@ func TestS3Keys(t *testing.T) {
 func TestAWSFile(t *testing.T) {
 	t.Parallel()
 	text := "# a comment\n[default]\naws_access_key_id = a#b\nAWS_SECRET_ACCESS_KEY=c;d # no comment %(x)s \\\n; another\n\n" +
-		"[other]\naws_secret_access_key: \"e=f\"\ns3 =\n  max = 1\n" +
+		"[other]\naws_secret_access_key: \"e=f\"\ns3 =\n  aws_secret_access_key = nested\n" +
+		"[my own]\nregion = r1\n" +
 		"[profile \"my own\"]\n  aws_access_key_id = g\r\n  aws_secret_access_key = h\r\n"
 	for _, c := range [][3]string{
 		{"default", "aws_access_key_id", "a#b"},

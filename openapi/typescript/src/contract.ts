@@ -3296,7 +3296,7 @@ export interface components {
             unhurried?: boolean;
             /**
              * Format: int32
-             * @description The format that the volume gets at least; 2 if absent. Format 3 is for volumes on store disks.
+             * @description The format that the volume must get at least; 2 if absent. Each open gives a volume format 3.
              */
             format_version?: number;
             /** @description Delete the volume although it has snapshots. */
@@ -3439,7 +3439,7 @@ export interface components {
             unhurried?: boolean;
             /**
              * Format: int32
-             * @description The format that the volume gets at least; 2 if absent. Format 3 is for volumes on store disks.
+             * @description The format that the volume must get at least; 2 if absent. Each open gives a volume format 3.
              */
             format_version?: number;
             /** @description Delete the volume although it has snapshots. */
@@ -4739,8 +4739,8 @@ export interface components {
             log: components["schemas"]["Log"];
             /**
              * Format: int32
-             * @description The format in which the volume's first gateway makes the disk; `format_version` in the report says what it has now.
-             *     It becomes 3 when the first gateway or an upgrade gives the volume that format.
+             * @description The format that the volume has at least; `format_version` in the report says what it has now. It is 3 for a
+             *     new volume, and becomes 3 when a stored volume is opened.
              */
             initial_format?: number;
             /** @description The last gateway's last report; null if there is none yet. */
@@ -5507,8 +5507,7 @@ export interface components {
             last_segment?: string;
             /**
              * Format: int32
-             * @description The format of the volume in its store. In a volume of format 1, garbage collection deletes only the
-             *     objects without live blocks; `graven volume upgrade` changes that.
+             * @description The format of the volume in its store. Each open gives a volume format 3.
              */
             format_version?: number;
             /**
@@ -5652,8 +5651,7 @@ export interface components {
             last_segment?: string;
             /**
              * Format: int32
-             * @description The format of the volume in its store. In a volume of format 1, garbage collection deletes only the
-             *     objects without live blocks; `graven volume upgrade` changes that.
+             * @description The format of the volume in its store. Each open gives a volume format 3.
              */
             format_version?: number;
             /**
@@ -6187,7 +6185,7 @@ export interface components {
             client_level?: components["schemas"]["ClientLevel"];
             /** @description Set with `volume` by a writer that is no gateway, and changes what the disk holds. It sets `rewritten` for the volume's hosts. */
             rewrites?: boolean;
-            /** @description Set with `volume` by a writer that upgrades the volume to format 3. The open raises `initial_format` to 3 if the cluster allows that. */
+            /** @description Writers of 0.12.0 send it. It has no effect, because each open raises `initial_format` to 3. */
             upgrades?: boolean;
             /** @description Set with `volume` by a gateway, to the kinds of jobs that the gateway claims. */
             takes_jobs?: string[];
