@@ -119,7 +119,7 @@ func TestPackagesSortAsCommits(t *testing.T) {
 		}
 	}
 	versions := s.history()
-	// Releases before 0.7.0 have built packages with these versions.
+	// The first releases have built packages with these versions.
 	for _, released := range []string{"0.0.0+fffffff", "0.0.0+9999999", "0.0.0+826dd26+dirty", "0.0.0+unknown", "0.0.1~~99999.fffffff.dirty"} {
 		older(released, versions[0])
 		older(released, release.Version())
