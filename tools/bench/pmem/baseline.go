@@ -74,7 +74,7 @@ func (b *pmemBench) findProgram() (string, error) {
 	if _, err := exec.LookPath(path); err != nil {
 		return "", fmt.Errorf(
 			"no %s in %s: run make bench-baseline, which needs libpmem-dev, "+
-			"and name its folder with -baseline", libpmemProgram, dir)
+				"and name its folder with -baseline", libpmemProgram, dir)
 	}
 	return path, nil
 }
