@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gravenio/graven/internal/release"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -162,6 +163,9 @@ func (c *Client) requestFor(ctx context.Context, r *http.Request, at *url.URL) (
 			return nil, err
 		}
 		out.Body = body
+	}
+	if out.Header.Get("User-Agent") == "" { // so that a server knows the client's release, and need not infer it
+		out.Header.Set("User-Agent", "graven/"+release.Version())
 	}
 	return out, c.authorize(out)
 }

@@ -17,6 +17,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/gravenio/graven/internal/release"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/test/await"
 	"github.com/gravenio/graven/test/testport"
@@ -443,5 +444,15 @@ func TestOptionalMembers(t *testing.T) {
 		if res.StatusCode != tt.status || !slices.Equal(bodies, tt.sent) {
 			t.Errorf("%s: status %d after %q, want %d after %q", tt.body, res.StatusCode, bodies, tt.status, tt.sent)
 		}
+	}
+}
+
+func TestRequestsNameTheRelease(t *testing.T) {
+	t.Parallel()
+	c := client(t, Options{}, serve(t, func(w http.ResponseWriter, r *http.Request) {
+		_, _ = io.WriteString(w, r.UserAgent())
+	}))
+	if _, got := ask(c, t.Context(), http.MethodGet, ""); got != "graven/"+release.Version() {
+		t.Errorf("got the User-Agent %q, want graven/%s", got, release.Version())
 	}
 }

@@ -24,6 +24,7 @@ const (
 	AlarmEtcdNearlyFull     AlarmKind = "etcd-nearly-full"
 	AlarmEtcdNoSpace        AlarmKind = "etcd-no-space"
 	AlarmGatewayLost        AlarmKind = "gateway-lost"
+	AlarmGatewayOutdated    AlarmKind = "gateway-outdated"
 	AlarmGuestFreeze        AlarmKind = "guest-freeze"
 	AlarmGuestFrozen        AlarmKind = "guest-frozen"
 	AlarmHostManager        AlarmKind = "host-manager"
@@ -92,6 +93,8 @@ func (e AlarmKind) Valid() bool {
 	case AlarmEtcdNoSpace:
 		return true
 	case AlarmGatewayLost:
+		return true
+	case AlarmGatewayOutdated:
 		return true
 	case AlarmGuestFreeze:
 		return true

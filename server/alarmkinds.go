@@ -216,6 +216,12 @@ var alarmKinds = []alarmRules{
 		do("graven cluster kit create FILE", "on a member's host; keep the file outside the cluster"),
 	}},
 	{
+		kind: openapi.AlarmGatewayOutdated, severity: critical,
+		one:   "the gateway of volume {volume} is too old, and its guest stops when the agents are upgraded",
+		many:  "the gateways of {n} volumes are too old, and their guests stop when the agents are upgraded",
+		steps: steps{do("systemctl restart graven-volume@{volume}", "on its host, with the new package")},
+	},
+	{
 		kind: openapi.AlarmVolumeUndeleted, severity: warning,
 		one: "the deletion of volume {volume} has been unfinished", many: "the deletions of {n} volumes have been unfinished",
 		steps: steps{do("graven volume rm {volume}", "on a host that reaches its store: completes the deletion")},

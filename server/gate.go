@@ -60,5 +60,6 @@ func (s *Server) isTooOld(request any) bool {
 	return false
 }
 
-// isFromGo reports whether a request has the default User-Agent of Go, as those of all releases of Graven have.
+// isFromGo reports whether a request has the default User-Agent of Go, as those of Graven have up to the
+// predecessor. Later releases name themselves there.
 func isFromGo(h http.Header) bool { return strings.HasPrefix(h.Get("User-Agent"), "Go-http-client/") }

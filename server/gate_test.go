@@ -3,12 +3,14 @@ package server_test
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/google/uuid"
 
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/test/await"
 )
 
 // Old programs are refused before their request has any effect. Their successors, and other programs, are not.
@@ -78,5 +80,25 @@ func TestGate(t *testing.T) {
 		if got != want {
 			t.Errorf("a heartbeat of %q: refused is %t, want %t", version, got, want)
 		}
+	}
+}
+
+func TestOldGatewayRaisesAnAlarm(t *testing.T) {
+	t.Parallel()
+	c := start(t, setup{})
+	c.three()
+	if a := c.do(http.MethodPost, "/v1/volumes", volumeBody("v1", "1073741824")); a.status != http.StatusCreated {
+		t.Fatalf("create: %d %s", a.status, a.body)
+	}
+	open := "/v1/logs/" + get[openapi.Volume](c, "/v1/volumes/v1").Log.LogID + "/open"
+	isOutdated := func(a openapi.Alarm) bool { return a.Kind == openapi.AlarmGatewayOutdated }
+	for _, level := range []int{2, 3} {
+		const text = `{"writer":{"host":"h","pid":1},"volume":true,"takeover":true,"client_level":%d}`
+		if a := c.do(http.MethodPost, open, fmt.Sprintf(text, level), "User-Agent", "curl/8"); a.status >= 300 {
+			t.Fatalf("open: %d %s", a.status, a.body)
+		}
+		await.Until(t, fmt.Sprint("the alarm follows the level ", level), func() bool {
+			return slices.ContainsFunc(get[openapi.Status](c, "/v1/status").Alarms, isOutdated) == (level == 2)
+		})
 	}
 }

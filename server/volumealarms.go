@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/gravenio/graven/internal/release"
 	"github.com/gravenio/graven/internal/volumes/damagetext"
 	"github.com/gravenio/graven/internal/volumes/roster"
 	"github.com/gravenio/graven/openapi"
@@ -21,6 +22,11 @@ func volumeAlarms(view *store.View, volumes []store.Volume) []alarm {
 		out = append(out, gatewayAlarm(v)...)
 		out = append(out, publicationAlarms(v)...)
 		out = append(out, restoreAlarms(v)...)
+		if view.HasOldGateway(v.VolumeID) {
+			a := volumeAlarm(openapi.AlarmGatewayOutdated, v, "its gateway is older than %s", release.Oldest)
+			a.obstacle = a.Detail + ": restart that gateway first"
+			out = append(out, a)
+		}
 		if since := view.StalledDeletion(v.VolumeID); !since.IsZero() {
 			a := volumeAlarm(openapi.AlarmVolumeUndeleted, v, "its deletion has not ended, so it keeps its name and its space")
 			a.since = since

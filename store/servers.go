@@ -98,13 +98,25 @@ func (t *tables) tooOld() (names []string) {
 		}
 	}
 	for id, v := range t.Volumes {
-		l := t.VolumeLog(id)
-		if l != nil && l.Writer != nil && l.Rec.WriterLevel > 0 && l.Rec.WriterLevel < release.ClientLevel {
+		if t.hasOldGateway(id) {
 			names = append(names, "the gateway of volume "+v.Rec.Name)
 		}
 	}
 	slices.Sort(names)
 	return slices.Compact(names)
+}
+
+func (t *tables) hasOldGateway(volumeID string) bool {
+	l := t.VolumeLog(volumeID)
+	return l != nil && l.Writer != nil && l.Rec.WriterLevel > 0 && l.Rec.WriterLevel < release.ClientLevel
+}
+
+// HasOldGateway reports whether a gateway that is older than release.Oldest still serves a volume. It has opened the
+// volume through a server of an earlier release, and loses each replica whose agent is upgraded.
+func (v *View) HasOldGateway(volumeID string) bool {
+	v.core.RLock()
+	defer v.core.RUnlock()
+	return v.t.hasOldGateway(volumeID)
 }
 
 // dismissOldServers removes the servers that are too old from the leader election. Such a server can't read the

@@ -248,6 +248,13 @@ groups:
           summary: The recovery kit is outdated
           description: *status
           runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#kit-outdated
+      - alert: GravenGatewayOutdated
+        expr: max by (job, kind, severity) (graven_alarms{kind="gateway-outdated"}) > 0
+        for: 1m
+        annotations:
+          summary: Gateways are too old for upgraded agents
+          description: *status
+          runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#gateway-outdated
       - alert: GravenVolumeUndeleted
         expr: max by (job, kind, severity) (graven_alarms{kind="volume-undeleted"}) > 0
         for: 15m

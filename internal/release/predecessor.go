@@ -5,8 +5,8 @@ package release
 //
 // For its API servers:
 //
-//   - The constants below, and client_level in requests and records. The gate in server/gate.go then needs another sign
-//     of a client's release.
+//   - The constants below, and client_level in requests and records. The gate in server/gate.go can then read a
+//     client's release from its User-Agent, which is graven/VERSION from this release on.
 //   - Clients send clone and keeps_clones with an open, and the store records WriterRecord.KeepsClones.
 //   - apicall.AsStep adds the header Prefer: graven-step.
 //   - apiclient.Volumes.Download sends checked=true, because its default differs.

@@ -92,7 +92,7 @@ func namedCalls(t *testing.T) map[string]string {
 	t.Helper()
 	const files = `{{if not .Standard}}{{range .GoFiles}}{{$.ImportPath}} {{$.Dir}}/{{.}}{{"\n"}}{{end}}` +
 		`{{range .CgoFiles}}{{$.ImportPath}} {{$.Dir}}/{{.}}{{"\n"}}{{end}}{{end}}`
-	skipped := regexp.MustCompile(`/graven/(csi|volume/frontend/kernel)$|^golang.org/x/sys/`)
+	skipped := regexp.MustCompile(`/graven/(kubernetes/csi|volume/frontend/kernel)$|^golang.org/x/sys/`)
 	call := regexp.MustCompile(`\b(?:unix|syscall)\.(?:SYS_(\w+)|([A-Z][a-z]\w*))`)
 	aliases := map[string]string{"Unmount": "umount2", "Klogctl": "syslog"}
 	// The first two are no calls. The library that wraps the third is not asked to make it.

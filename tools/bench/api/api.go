@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log"
 	"log/slog"
 	"net"
 	"net/http"
@@ -142,7 +141,7 @@ func (b *apiBench) serve(ctx context.Context, dir string, do func(context.Contex
 }
 
 func (b *apiBench) run(ctx context.Context) error {
-	log.Printf("registering %d daemons and creating %d logs", b.Daemons, b.Logs)
+	fmt.Fprintf(os.Stderr, "registering %d daemons and creating %d logs\n", b.Daemons, b.Logs)
 	if b.lease = time.Hour; b.Volumes > 0 {
 		b.lease = renewedLease
 		defer wait.Background(ctx, b.keepLeases)()

@@ -3,7 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
-	"log"
+	"os"
 	"sync"
 	"time"
 
@@ -50,7 +50,7 @@ func (b *apiBench) addVolumes(ctx context.Context) error {
 	if b.Volumes == 0 {
 		return nil
 	}
-	log.Printf("creating %d volumes", b.Volumes)
+	fmt.Fprintf(os.Stderr, "creating %d volumes\n", b.Volumes)
 	if err := b.all(ctx, "report a disk", b.Daemons, b.reportDisk); err != nil {
 		return err
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log"
 	"os"
 	"path/filepath"
 	"time"
@@ -98,7 +97,7 @@ func (b *pmemBench) rounds(ctx context.Context) error {
 				return fmt.Errorf("%s: %w", c.item.name(), err)
 			}
 		}
-		log.Printf("round %d of %d done", round+1, b.Rounds)
+		fmt.Fprintf(os.Stderr, "round %d of %d done\n", round+1, b.Rounds)
 	}
 	return nil
 }
