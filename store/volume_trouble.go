@@ -65,8 +65,8 @@ type VolumeSummary struct {
 	States               map[VolumeState]int
 	SizeBytes, UsedBytes int64
 	// Notable has, in no order, the volumes that are published, that have lost their gateway, whose last report names a
-	// problem, that are idle while their object store lacks data, whose records may be outdated, or whose
-	// deletion has stalled.
+	// problem, that are idle while their object store lacks data, whose records may be outdated, whose
+	// deletion has stalled, or whose gateway is too old.
 	Notable []Volume
 }
 
@@ -92,7 +92,7 @@ func (v *View) SumVolumes() VolumeSummary {
 		if r != nil && (reportsFailure(r) || r.WritesFail || r.WaitsFor != "" || r.UnstoredBytes > 0 && writer == nil) || v.t.lostGateway(id, row) != nil ||
 			v.t.Reconciliation(row).Due || len(v.t.restores.Differences(row)) > 0 ||
 			v.t.publications.RouteTo(id) != nil ||
-			v.t.deletionStalls(id) {
+			v.t.deletionStalls(id) || v.t.hasOldGateway(id) {
 			vol, _ := v.t.volume(id)
 			out.Notable = append(out.Notable, vol)
 		}
