@@ -85,7 +85,9 @@ func (t *tables) tooOld() (names []string) {
 		switch {
 		case !release.IsTooOldServer(level):
 			isServed = isServed || level < view.ServerLevel
-		case t.clusterSchema < schema.ClusterVersion: // otherwise it has stopped
+		// After the raise, an old server has stopped. But one of the predecessor with --allow-downgrade would work on,
+		// and would not stand for election again once it is dismissed.
+		case t.clusterSchema < schema.ClusterVersion, level == release.DowngradingLevel:
 			isServed, names = true, append(names, "server "+c.Name)
 		}
 	}

@@ -74,6 +74,7 @@ func TestWhichProgramsHoldUpAStart(t *testing.T) {
 		"an old server that has stopped":     {5, old, "0.11.0", true, 2, ""},
 		"the predecessor":                    {4, predecessor, "0.12.0+9.gabcdef0", true, 3, ""},
 		"a server with --allow-downgrade":    {1, downgrading, "0.12.0", true, 3, "server h1"},
+		"such a server after the raise":      {5, downgrading, "0.12.0", true, 3, "server h1"},
 		"an old agent":                       {5, predecessor, "0.11.0+9.gabcdef0", true, 3, "agent d1"},
 		"an old agent that is down":          {4, predecessor, "0.11.0", false, 3, ""},
 		"a user's daemon":                    {4, predecessor, "v0.1.0", true, 3, ""},
@@ -102,8 +103,10 @@ func TestServerWaitsForOldServers(t *testing.T) {
 	e := own(t, t.TempDir())
 	s, err := New(e.Client, Options{Lease: e.Lease, Logger: quiet(), ServerName: "new"})
 	check(t, err)
+	const id = "5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11"
 	old := runningServer("old", release.PredecessorLevel-1)
-	putAll(t, s, append(old, txn.Put(schema.KeyCluster, schema.ClusterRecord{Header: schema.Header{V: 4}}))...)
+	cluster := schema.ClusterRecord{Header: schema.Header{V: 4}, ClusterID: id}
+	putAll(t, s, append(old, txn.Put(schema.KeyCluster, cluster))...)
 	before := etcdRevision(t, s)
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error)
@@ -114,7 +117,7 @@ func TestServerWaitsForOldServers(t *testing.T) {
 		return strings.Contains(fmt.Sprint(s.Ready()), "first upgrade server old to "+release.Oldest)
 	})
 	check(t, answered(s.View().Filled(), ErrUnavailable), answered(s.Ready(), ErrOldPrograms))
-	check(t, equal("etcd's revision", etcdRevision(t, s), before))
+	check(t, equal("etcd's revision", etcdRevision(t, s), before), equal("the cluster's ID", s.ClusterID(), id))
 	putAll(t, s, stoppedServer("old")...)
 	check(t, s.WaitReady(ctx), equal("version", recordedCluster(t, s).V, schema.ClusterVersion))
 

@@ -185,7 +185,13 @@ func (s *Store) ClusterID() string {
 	if id := s.rollback.Known(); id != nil {
 		return id.ClusterID
 	}
-	return ""
+	if !errors.Is(s.view.Filled(), ErrOldPrograms) {
+		return ""
+	}
+	// An agent compares the ID before it registers, and only the registration takes it to another server.
+	s.view.core.RLock()
+	defer s.view.core.RUnlock()
+	return s.view.t.clusterID
 }
 
 // ClusterCreatedAt returns when the cluster was created, or zero while that is not known.

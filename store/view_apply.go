@@ -127,7 +127,7 @@ func (t *tables) set(e etcd.Entry, now time.Time) error {
 		})
 	case schema.TableCluster:
 		return view.Load(e, func(rec *schema.ClusterRecord) {
-			t.Generation, t.clusterSchema = rec.Generation, rec.V
+			t.Generation, t.clusterSchema, t.clusterID = rec.Generation, rec.V, rec.ClusterID
 			t.publications.NoteAllRoutes()
 		})
 	case schema.TableJournal:

@@ -49,6 +49,7 @@ type tables struct {
 	taskIDs       btree.Set[string]
 	plannerMod    int64
 	clusterSchema int // the schema version of the cluster's record
+	clusterID     string
 }
 
 func newTables() *tables {

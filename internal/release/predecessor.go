@@ -34,6 +34,9 @@ package release
 // nothing.
 const PredecessorLevel = 7
 
+// DowngradingLevel is what its API servers announce with --allow-downgrade, and so do older ones.
+const DowngradingLevel = 2
+
 // ClientLevel is the client_level that its servers need from agents, gateways and commands. They also read it from the
 // records of logs and disks. Programs before [Oldest] send a lower level, by which the servers recognize them.
 const ClientLevel = 3
