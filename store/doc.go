@@ -41,7 +41,7 @@
 //	copies        store disks, and the copies on them: placement, access, repair, moves
 //	records       reads of logs and volumes, rights, idempotency keys
 //	rollback      the cluster's identity and generation
-//	view          the rows that all subjects share; levels.go lists the gates for versions
+//	view          the rows that all subjects share; release.go has the gate for new features
 //	refuse        errors, and checks of IDs and names
 //	txn           the transaction: deadline, retries, decoding, journal and commit
 //	schema, etcd  the keys and the records; dialing, failover and leases

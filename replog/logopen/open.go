@@ -70,17 +70,20 @@ func Failed(err error) error {
 		return fault.WithHint(err, LaneHint)
 	case errors.Is(err, rdmaio.ErrNoSpace):
 		return fault.WithHint(err, "`graven daemon show` says how full each pool is; the log has lost nothing, and opens once there is room")
+	case errors.Is(err, rdmaio.ErrVersion):
+		return fault.WithHint(err, "upgrade the older program; the log has lost nothing")
 	case LacksReplicas(err):
 		return fault.WithHint(err, "restart those daemons; if they are permanently lost, see `graven log recover --help`")
 	}
 	return err
 }
 
-// LacksReplicas reports whether an open has failed because of the replicas that its error names. A full pool is no such
-// case: a recovery would give up records that only need room.
+// LacksReplicas reports whether an open has failed because of the replicas that its error names. A full pool or an
+// old agent is no such case: a recovery would give up records that only need room or an upgrade.
 func LacksReplicas(err error) bool {
 	_, named := errors.AsType[*replog.ReplicasError](err)
-	return named && !errors.Is(err, rdmaio.ErrLane) && !errors.Is(err, rdmaio.ErrNoSpace)
+	return named && !errors.Is(err, rdmaio.ErrLane) && !errors.Is(err, rdmaio.ErrNoSpace) &&
+		!errors.Is(err, rdmaio.ErrVersion)
 }
 
 // settleBound is how long Settle waits.

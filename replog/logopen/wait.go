@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/release"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 )
@@ -61,7 +62,24 @@ func waitText(ctx context.Context, api *openapi.ClientWithResponses, log string,
 	if text := missingText(rsp.JSON200); text != "" {
 		return text + "; waiting for them (" + lostText(rsp.JSON200) + ")"
 	}
-	return cmp.Or(damagedText(rsp.JSON200), unwrittenText(rsp.JSON200))
+	return cmp.Or(damagedText(rsp.JSON200), unwrittenText(rsp.JSON200), tooOldText(bounded, api, rsp.JSON200))
+}
+
+// tooOldText names the agents that don't speak this program's protocol; else it returns "". A server of their own
+// release calls them healthy.
+func tooOldText(ctx context.Context, api *openapi.ClientWithResponses, l *openapi.Log) string {
+	var old []string
+	for _, r := range apicall.Members(l) {
+		d, err := apicall.Answer[openapi.Daemon](api.GetDaemonWithResponse(ctx, r.DaemonID))
+		if err == nil && release.IsTooOldAgent(d.Version) {
+			old = append(old, r.DaemonID)
+		}
+	}
+	if len(old) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%s has replicas on agents that are older than %s: %s; waiting until they are upgraded",
+		Title(l), release.Oldest, strings.Join(old, ", "))
 }
 
 // damagedText names the damaged replicas if they may be why a log can't be opened; else it returns "". A volume's

@@ -38,6 +38,10 @@ func TestWaitText(t *testing.T) {
 			200, strings.ReplaceAll(twoDown, `"missing":true`, `"reported":{"suspect":true}`), patience,
 			"log l1 is damaged on d3, and unavailable on d2",
 		},
+		"old agents": { // the daemons get the same answer
+			200, strings.NewReplacer("true", "false", `"name"`, `"version":"0.11.0","name"`).Replace(twoDown), patience,
+			"log l1 has replicas on agents that are older than 0.12.0: d1, d2, d3",
+		},
 		"new replicas":     {200, oneWhole, patience, "log l1 is new; waiting until its replicas are created: d1 40%, d2"},
 		"nothing in sight": {200, strings.ReplaceAll(twoDown, "true", "false"), patience, ""},
 		"no such log":      {404, `{"type":"urn:graven:problem:not-found","status":404,"title":"t"}`, patience, ""},

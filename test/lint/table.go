@@ -277,6 +277,7 @@ func Table() []Package {
 		}},
 		// Opens a log, and says why the open waits or has failed.
 		{Path: "replog/logopen", Imports: []string{
+			"internal/release",
 			"internal/apicall", "internal/fault", "openapi", "rdmaio", "replog", "replog/control", "replog/core",
 		}, Tests: []string{"apiclient"}},
 		// An agent's routes to published volumes, and the gateways that it runs.

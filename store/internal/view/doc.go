@@ -4,7 +4,7 @@
 // # What it promises
 //
 // All tables show one revision. [View.WaitRevision] returns when they show a revision of the present
-// cluster generation. levels.go lists what each release of the servers and clients can do.
+// cluster generation. [View.UseRelease] is the gate for what the previous release does not understand.
 //
 // # What it assumes
 //

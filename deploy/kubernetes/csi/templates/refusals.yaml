@@ -6,6 +6,11 @@
 {{- fail "cluster.enabled is false, which would stop the cluster: upgrade with --reset-then-reuse-values, or use helm uninstall" }}
 {{- end }}
 
+{{- /* The gateways' pods are replaced before the hosts, and can't write through their agents. */}}
+{{- if lookup "v1" "PodTemplate" $.Release.Namespace "graven-guard" }}
+{{- fail "the installed chart is older than 0.12.0: upgrade to that release first" }}
+{{- end }}
+
 {{- /* With other paths, each host would seem to have lost its data. */}}
 {{- range $pod.volumes }}
 {{- if and (eq .name "agent") (ne (dir .hostPath.path) (clean $cluster.folder)) }}
