@@ -154,11 +154,9 @@ func TestVolumeCannotBeServed(t *testing.T) {
 	c := e2e.VolumeCluster(t, e2e.LongLease)
 	store, dir := t.TempDir(), t.TempDir()
 	e2e.Must(t, "volume", "create", "v1", "--size", "1GiB", "--capacity", "64MiB", "--store", store, "--api", c.API)
-	if err := os.WriteFile(filepath.Join(store, c.Volume("v1").VolumeID), nil, 0o600); err != nil { // in the place of a folder
-		t.Fatal(err)
-	}
 	socket, file := filepath.Join(dir, "v1"), filepath.Join(dir, "file")
 	s := c.ServeVolumeAt(t, "v1", socket)
+	e2e.WriteFile(t, filepath.Join(store, c.Volume("v1").VolumeID, "s"), "") // in the place of the segments' folder
 	s.Must("write -P 1 0 1M")
 	s.Process.Send(t, syscall.SIGKILL)
 	s.Process.Exit(t)
