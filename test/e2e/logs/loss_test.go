@@ -123,7 +123,7 @@ func TestLostPoolIsReplaced(t *testing.T) {
 	c.Wipe("d1")
 	_, command := c.Agent("d1")
 	out, errs, status := e2e.Run(t, nil, command...)
-	if status == 0 || !strings.Contains(errs, "pool-wiped") || !strings.Contains(errs, "if that pool is permanently lost") {
+	if status == 0 || !strings.Contains(errs, "pool-wiped") || !strings.Contains(errs, "if that pool is lost") {
 		t.Errorf("an agent without its pool: exit status %d\n%s%s", status, out, errs)
 	}
 	pour(t, p, in, data[first:second], first)
