@@ -291,7 +291,8 @@ func TestLeaseOverBareHTTP(t *testing.T) {
 		t.Fatalf("register: %s: %s", rsp.Status, answer)
 	}
 	c.AwaitState("d9", openapi.DaemonUp)
-	if out := e2e.Must(t, "place", "--replicas", "4", "--capacity", "1MiB", "--api", c.API); !strings.Contains(out, "d9") {
+	out := e2e.Must(t, "place", "--replicas", "4", "--capacity", "1MiB", "--api", c.API)
+	if !strings.Contains(out, "d9") {
 		t.Errorf("a placement on 4 of 4 daemons lacks d9:\n%s", out)
 	}
 	c.AwaitState("d9", openapi.DaemonDown)
