@@ -68,6 +68,7 @@ func TestSeveralDisksInAnAgent(t *testing.T) {
 	h.Graven("operator", "limits", "--max-imbalance", "100")
 	h.awaitHealthy()
 	h.verifyWithout("d2")
+	h.Up() // the check fails while a replica of the log is unavailable
 	h.Graven("volume", "check", "v1")
 }
 
