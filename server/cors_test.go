@@ -1,7 +1,9 @@
 package server_test
 
 import (
+	"context"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
@@ -93,6 +95,22 @@ func TestForeignPageReadsWithoutCertificate(t *testing.T) {
 	for _, header := range [][]string{nil, {"Origin", own}, {"Origin", otherSite, "Authorization", token}} {
 		if a := c.do(http.MethodGet, "/v1/logs", "", header...); a.status != http.StatusOK {
 			t.Errorf("%s: %d %s", header, a.status, a.body)
+		}
+	}
+}
+
+// net/http ends a request's context when the client closes its half of the connection, as nc does. That client still
+// reads the answer.
+func TestClientThatHasStoppedSendingGetsNoFalseSuccess(t *testing.T) {
+	t.Parallel()
+	c := bare(t, server.Options{LoopbackOnly: true})
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	for host, want := range map[string]int{"site.example": http.StatusForbidden, "localhost": 499} {
+		w, r := httptest.NewRecorder(), httptest.NewRequestWithContext(ended, http.MethodGet, "/v1/volumes", nil)
+		r.Host = host
+		if c.server.Handler().ServeHTTP(w, r); w.Code != want {
+			t.Errorf("%s: status %d, want %d", host, w.Code, want)
 		}
 	}
 }

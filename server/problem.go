@@ -415,16 +415,25 @@ func refusedProblem(e *placement.RefusedError) *openapi.PlacementProblem {
 	return p
 }
 
+// statusClientClosed is the status with which nginx logs a request that its client has given up.
+const statusClientClosed = 499
+
 // fail answers the request with the error's problem, and keeps the error for the request's
 // log line.
 func (s *Server) fail(w http.ResponseWriter, r *http.Request, err error) {
 	info := infoOf(r)
 	info.err = err
 	info.problem = typeOf(err)
-	if r.Context().Err() != nil || responseStarted(w) {
-		return // The client has disconnected, or a part of another response has been sent.
+	if responseStarted(w) {
+		return
 	}
 	p := problemOf(err)
+	if r.Context().Err() != nil && p.Status >= http.StatusInternalServerError {
+		// The client has caused the failure. It may have closed only its own half of the connection, and without any
+		// status it would read 200.
+		w.WriteHeader(statusClientClosed)
+		return
+	}
 	p.Instance = r.URL.Path
 	p.RequestID = info.id
 	h := w.Header()
