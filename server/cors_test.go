@@ -109,7 +109,8 @@ func TestClientThatHasStoppedSendingGetsNoFalseSuccess(t *testing.T) {
 	for host, want := range map[string]int{"site.example": http.StatusForbidden, "localhost": 499} {
 		w, r := httptest.NewRecorder(), httptest.NewRequestWithContext(ended, http.MethodGet, "/v1/volumes", nil)
 		r.Host = host
-		if c.server.Handler().ServeHTTP(w, r); w.Code != want {
+		c.server.Handler().ServeHTTP(w, r)
+		if w.Code != want {
 			t.Errorf("%s: status %d, want %d", host, w.Code, want)
 		}
 	}
