@@ -810,7 +810,7 @@ type ClientInterface interface {
 	//
 	// The plan gives each volume a verdict with its reason, and each group one moment. It changes nothing: post the
 	// [jobs](#operation/createJob) for the verdicts with the state `planned`. The commands `graven backup restore`,
-	// `graven backup follow`, `graven volume promote` and `graven volume demote` follow the same plan.
+	// `graven backup follow`, and `graven volume promote`, `demote` and `drill` follow the same plan.
 	//
 	// Corresponds with GET /v1/recovery-plan (the `PlanRecovery` operationId).
 	PlanRecovery(ctx context.Context, params *PlanRecoveryParams, reqEditors ...RequestEditorFn) (*http.Response, error)
@@ -3163,7 +3163,7 @@ func (c *Client) SetQuota(ctx context.Context, kind QuotaKind, name string, body
 //
 // The plan gives each volume a verdict with its reason, and each group one moment. It changes nothing: post the
 // [jobs](#operation/createJob) for the verdicts with the state `planned`. The commands `graven backup restore`,
-// `graven backup follow`, `graven volume promote` and `graven volume demote` follow the same plan.
+// `graven backup follow`, and `graven volume promote`, `demote` and `drill` follow the same plan.
 //
 // Corresponds with GET /v1/recovery-plan (the `PlanRecovery` operationId).
 func (c *Client) PlanRecovery(ctx context.Context, params *PlanRecoveryParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
@@ -8088,6 +8088,22 @@ func NewPlanRecoveryRequest(server string, params *PlanRecoveryParams) (*http.Re
 			}
 		}
 
+		if queryFrag, err := runtime.StyleParamWithOptions("form", true, "take_over", params.TakeOver, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "boolean", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", true, "end", params.End, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "boolean", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
 		if queryFrag, err := runtime.StyleParamWithOptions("form", true, "at", params.At, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "string", Format: "date-time"}); err != nil {
 			return nil, err
 		} else {
@@ -11923,7 +11939,7 @@ type ClientWithResponsesInterface interface {
 	//
 	// The plan gives each volume a verdict with its reason, and each group one moment. It changes nothing: post the
 	// [jobs](#operation/createJob) for the verdicts with the state `planned`. The commands `graven backup restore`,
-	// `graven backup follow`, `graven volume promote` and `graven volume demote` follow the same plan.
+	// `graven backup follow`, and `graven volume promote`, `demote` and `drill` follow the same plan.
 	//
 	// Returns a wrapper object for the known response body format(s).
 	//
@@ -18828,7 +18844,7 @@ func (c *ClientWithResponses) SetQuotaWithResponse(ctx context.Context, kind Quo
 //
 // The plan gives each volume a verdict with its reason, and each group one moment. It changes nothing: post the
 // [jobs](#operation/createJob) for the verdicts with the state `planned`. The commands `graven backup restore`,
-// `graven backup follow`, `graven volume promote` and `graven volume demote` follow the same plan.
+// `graven backup follow`, and `graven volume promote`, `demote` and `drill` follow the same plan.
 //
 // Returns a wrapper object for the known response body format(s).
 //

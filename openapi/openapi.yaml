@@ -3010,7 +3010,7 @@ paths:
       description: |
         The plan gives each volume a verdict with its reason, and each group one moment. It changes nothing: post the
         [jobs](#operation/createJob) for the verdicts with the state `planned`. The commands `graven backup restore`,
-        `graven backup follow`, `graven volume promote` and `graven volume demote` follow the same plan.
+        `graven backup follow`, and `graven volume promote`, `demote` and `drill` follow the same plan.
       parameters:
         - name: action
           in: query
@@ -3028,7 +3028,7 @@ paths:
           schema: {type: boolean}
         - name: volumes
           in: query
-          description: For `promote` and `demote`, in place of `of`, the names of the volumes of one guest.
+          description: For `promote`, `demote` and `drill`, in place of `of`, names of volumes. Each stands for its guest.
           schema: {type: array, maxItems: 16, items: {type: string, maxLength: 128}}
         - name: except
           in: query
@@ -3045,9 +3045,17 @@ paths:
         - name: of_cluster
           in: query
           description: |
-            For `restore`, only the backups of the cluster whose ID begins like this, or of `this` cluster. For `promote`, `this` keeps the disks
-            that were promoted by force before. A volume that several sites may have written fails without it.
+            For `restore` and `promote`, the site whose writes count: the cluster whose ID begins like this, or `this`
+            cluster. A guest that several sites have written fails without it.
           schema: {type: string, maxLength: 64}
+        - name: take_over
+          in: query
+          description: For `restore`, the former site is lost, and the restored guests take its place.
+          schema: {type: boolean}
+        - name: end
+          in: query
+          description: For `drill`, the drill's clones are deleted.
+          schema: {type: boolean}
         - name: at
           in: query
           description: For `restore`, no backup after this time.
@@ -5378,6 +5386,16 @@ components:
           minLength: 1
           maxLength: 256
         standby: {type: boolean, description: The new volume is a standby that can follow later backups.}
+        keep_series:
+          type: boolean
+          description: The new volume is no copy, but continues the backup's volume, and writes to its series.
+        ends_until:
+          type: integer
+          format: int64
+          minimum: 0
+          description: With `keep_series`, the new volume takes the place of the writers of the backups up to this `number`.
+        take_over: {type: boolean, description: The backup ends the timelines of all other sites in the target.}
+        as_is: {type: boolean, description: 'With `force`, the job does not try the targets.'}
         skip_damage:
           type: boolean
           description: Restore what is intact of a damaged backup. The job is done even then, and its result has `lost`.
@@ -5397,10 +5415,8 @@ components:
           description: As for [a plan](#operation/planRecovery). A forced promotion fails if it needs a larger step.
         of_cluster:
           type: string
-          pattern: '^this$'
-          description: |
-            `this` confirms the disks of this site. Without it, a promotion fails for a volume that may have the disk of a drill: a primary that
-            was promoted by force before, or a standby that has not followed since it has discarded its writes.
+          maxLength: 64
+          description: With `force`, the site whose disks the volumes get, as in the [plan](#operation/planRecovery).
         by_caller:
           type: boolean
           description: The caller claims the job at once, so agents and gateways leave the job alone for 10 seconds.
@@ -8670,7 +8686,13 @@ components:
         first_backup_at: {type: string, format: date-time, description: When the first backup of its series was written; absent before 0.12.0.}
         promoted_at: {type: string, format: date-time, description: When its volume had last become a primary.}
         handed_over: {type: boolean, description: It had then followed the final backup of another volume.}
-        discarded: {type: boolean, description: 'Its volume has given its writes up, by a demotion with or after this backup.'}
+        took_over: {type: boolean, description: 'It has taken the place of the volume that it had followed, by a switch or a failover.'}
+        source_id: {type: string, description: The `volume_id` of the backup that its volume had followed last.}
+        number: {type: integer, format: int64, description: It orders the backups of the series in this target.}
+        moment: {type: string, description: 'The same text for the backups of a guest''s disks that fit together; absent before 0.13.0.'}
+        ended: {type: boolean, description: 'Another site has taken over from this backup or a later one of its volume, or these were given up.'}
+        discard_number: {type: integer, format: int64, description: 'The `number` up to which its volume has given way with `discard`, if that includes this backup.'}
+        discarded: {type: boolean, description: 'Its volume has given its writes up, and no other site has them.'}
         together: {type: string, description: The volume's group at the time.}
         backed_up:
           type: array
@@ -8752,13 +8774,12 @@ components:
           description: The series of the group's other volumes. Only `GET …/protection` has it.
           x-go-type-skip-optional-pointer: false
           items: {type: string}
-        frontiers:
-          type: array
+        guest:
+          type: object
           description: |
-            The moments that the other standbys of a standby's group are importing, or have imported last, if they are
-            ahead of it. A policy skips none of them, so that the group gets common moments. Only `GET …/protection`
-            has it.
-          items: {type: string, format: date-time}
+            The series of the guest's other disks, by the IDs of their volumes. They are backed up with this volume. Only
+            `GET …/protection` has it.
+          additionalProperties: {type: string}
         members_in:
           type: object
           description: By target, those members that have a backup there, unless they have got only policies without a target, or `none`, and this volume has not. Only `GET …/protection` has it.
@@ -8768,7 +8789,7 @@ components:
         partners:
           type: object
           description: |
-            By policy, the series of the group's other volumes that have the policy. Only `GET …/protection` has it.
+            By policy, the series of the other volumes that the policy takes with this one. Only `GET …/protection` has it.
           additionalProperties:
             type: array
             items: {type: string}
@@ -8790,15 +8811,10 @@ components:
           maxLength: 128
           x-go-type-skip-optional-pointer: false
           description: The primary's group at its promotion; absent if that is unknown.
-        restored_from:
-          type: array
-          description: The other series that have a backup of the snapshot from which the primary was restored.
-          maxItems: 16
-          items: {type: string, maxLength: 64}
-        first_backup_at:
-          type: string
-          format: date-time
-          description: When the primary's first known backup was written.
+        moment: {type: string, maxLength: 160, description: As in `Backup`.}
+        number: {type: integer, format: int64, description: As in `Backup`.}
+        target: {type: string, maxLength: 40, description: The target in which the backup has that number.}
+        took_over: {type: boolean, description: The volume has since become the primary in place of that backup's writer.}
         moved_from:
           type: string
           maxLength: 128
@@ -8835,8 +8851,8 @@ components:
     RecoveryAction:
       type: string
       description: The command that a plan is for.
-      enum: [restore, follow, promote, demote]
-      x-enum-varnames: [RecoveryRestore, RecoveryFollow, RecoveryPromote, RecoveryDemote]
+      enum: [restore, follow, promote, demote, drill]
+      x-enum-varnames: [RecoveryRestore, RecoveryFollow, RecoveryPromote, RecoveryDemote, RecoveryDrill]
 
     RecoveryPlan:
       type: object
@@ -8899,6 +8915,13 @@ components:
             volume's newest backup, which the job should name.
           items: {$ref: '#/components/schemas/PolicyName'}
         together: {type: string, description: 'For `follow`, the group of the new standby.'}
+        keep_series: {type: boolean, description: 'For `restore`, as in `JobRequest`.'}
+        ends_until: {type: integer, format: int64, description: 'For `restore`, as in `JobRequest`.'}
+        from: {type: string, description: 'For `drill`, the standby whose `snapshot` the volume clones.'}
+        targets:
+          type: array
+          description: For the reason `takes-over`, the targets that need a job `backup` with `take_over`.
+          items: {type: string}
         without_group: {type: boolean, description: 'The new volume must get no group, since it has left one that is full.'}
 
     StandbySource:
@@ -8973,7 +8996,7 @@ components:
         importing:
           type: string
           format: date-time
-          description: The `taken_at` of the backup that a standby begins to import; see `frontiers`.
+          description: It has no effect.
           x-go-type-skip-optional-pointer: false
         retention_error: {type: string, maxLength: 1024, x-go-type-skip-optional-pointer: false}
         freeze_error: {type: string, maxLength: 1024, x-go-type-skip-optional-pointer: false}

@@ -1249,6 +1249,7 @@ func (e RecordLogEventRequestKind) Valid() bool {
 // Defines values for RecoveryAction.
 const (
 	RecoveryDemote  RecoveryAction = "demote"
+	RecoveryDrill   RecoveryAction = "drill"
 	RecoveryFollow  RecoveryAction = "follow"
 	RecoveryPromote RecoveryAction = "promote"
 	RecoveryRestore RecoveryAction = "restore"
@@ -1258,6 +1259,8 @@ const (
 func (e RecoveryAction) Valid() bool {
 	switch e {
 	case RecoveryDemote:
+		return true
+	case RecoveryDrill:
 		return true
 	case RecoveryFollow:
 		return true
@@ -1716,8 +1719,14 @@ type Backup struct {
 	// DataBytes How much of the disk holds data.
 	DataBytes int64 `json:"data_bytes"`
 
-	// Discarded Its volume has given its writes up, by a demotion with or after this backup.
+	// DiscardNumber The `number` up to which its volume has given way with `discard`, if that includes this backup.
+	DiscardNumber int64 `json:"discard_number,omitempty,omitzero"`
+
+	// Discarded Its volume has given its writes up, and no other site has them.
 	Discarded bool `json:"discarded,omitempty,omitzero"`
+
+	// Ended Another site has taken over from this backup or a later one of its volume, or these were given up.
+	Ended bool `json:"ended,omitempty,omitzero"`
 
 	// Final The volume was demoted with this backup.
 	Final bool `json:"final,omitempty,omitzero"`
@@ -1739,6 +1748,12 @@ type Backup struct {
 
 	// Members The series of the group's other volumes at the time; absent before 0.12.0.
 	Members *[]string `json:"members,omitempty"`
+
+	// Moment The same text for the backups of a guest's disks that fit together; absent before 0.13.0.
+	Moment string `json:"moment,omitempty,omitzero"`
+
+	// Number It orders the backups of the series in this target.
+	Number int64 `json:"number,omitempty,omitzero"`
 
 	// Origin The `identity` of the backup from which its volume was restored.
 	Origin string `json:"origin,omitempty,omitzero"`
@@ -1769,6 +1784,9 @@ type Backup struct {
 	// SnapshotAt When the snapshot was really taken, if that is after `taken_at`, which for a policy is the time of its order.
 	SnapshotAt time.Time `json:"snapshot_at,omitempty,omitzero"`
 
+	// SourceID The `volume_id` of the backup that its volume had followed last.
+	SourceID string `json:"source_id,omitempty,omitzero"`
+
 	// Spec The volume's `VolumeSpec`. Only the newest backup of a series has this and the next member.
 	Spec *VolumeSpec `json:"spec,omitempty"`
 
@@ -1780,6 +1798,9 @@ type Backup struct {
 
 	// Together The volume's group at the time.
 	Together string `json:"together,omitempty,omitzero"`
+
+	// TookOver It has taken the place of the volume that it had followed, by a switch or a failover.
+	TookOver bool `json:"took_over,omitempty,omitzero"`
 
 	// Volume The volume's name at the time; empty if it is unknown.
 	Volume string `json:"volume"`
@@ -2728,20 +2749,23 @@ type FollowedPrimary struct {
 	// ClusterID As in `Backup`.
 	ClusterID string `json:"cluster_id,omitempty,omitzero"`
 
-	// FirstBackupAt When the primary's first known backup was written.
-	FirstBackupAt time.Time `json:"first_backup_at,omitempty,omitzero"`
-
 	// Followed As in `Backup`.
 	Followed string `json:"followed,omitempty,omitzero"`
 
 	// Members As in `Backup`; absent if the backup does not tell.
 	Members *[]string `json:"members,omitempty"`
 
+	// Moment As in `Backup`.
+	Moment string `json:"moment,omitempty,omitzero"`
+
 	// MovedFrom The primary's former group, as long as the standby has yet to leave it.
 	MovedFrom *string `json:"moved_from,omitempty"`
 
 	// Name The primary's name at the time of that backup.
 	Name string `json:"name,omitempty,omitzero"`
+
+	// Number As in `Backup`.
+	Number int64 `json:"number,omitempty,omitzero"`
 
 	// Parties As in `Protection`; absent if the backup does not tell. The standby gets them.
 	Parties *[]string `json:"parties,omitempty"`
@@ -2753,14 +2777,17 @@ type FollowedPrimary struct {
 	// PromotedIn The primary's group at its promotion; absent if that is unknown.
 	PromotedIn *string `json:"promoted_in,omitempty"`
 
-	// RestoredFrom The other series that have a backup of the snapshot from which the primary was restored.
-	RestoredFrom []string `json:"restored_from,omitempty,omitzero"`
-
 	// Snapshot The standby's snapshot of that backup.
 	Snapshot string `json:"snapshot"`
 
+	// Target The target in which the backup has that number.
+	Target string `json:"target,omitempty,omitzero"`
+
 	// Together As in `Backup`.
 	Together string `json:"together,omitempty,omitzero"`
+
+	// TookOver The volume has since become the primary in place of that backup's writer.
+	TookOver bool `json:"took_over,omitempty,omitzero"`
 }
 
 // FormerStore defines model for FormerStore.
@@ -3390,6 +3417,9 @@ type JobRequest struct {
 	// All Delete all backups of the volume.
 	All bool `json:"all,omitempty,omitzero"`
 
+	// AsIs With `force`, the job does not try the targets.
+	AsIs bool `json:"as_is,omitempty,omitzero"`
+
 	// Backup The backup to restore, as `VOLUME` for the newest or as `VOLUME@SNAPSHOT`.
 	Backup string `json:"backup,omitempty,omitzero"`
 
@@ -3431,6 +3461,9 @@ type JobRequest struct {
 	// if the server has `--encrypt-volumes`. The default of `master_key` is the origin's key, or else the server's.
 	Encrypt *bool `json:"encrypt,omitempty"`
 
+	// EndsUntil With `keep_series`, the new volume takes the place of the writers of the backups up to this `number`.
+	EndsUntil int64 `json:"ends_until,omitempty,omitzero"`
+
 	// Force Promote without the last writes of the other site, which is lost.
 	Force bool `json:"force,omitempty,omitzero"`
 
@@ -3444,8 +3477,11 @@ type JobRequest struct {
 	Groups []string `json:"groups,omitempty,omitzero"`
 
 	// KeepObjects Leave the volume's objects in its folder or bucket.
-	KeepObjects bool    `json:"keep_objects,omitempty,omitzero"`
-	Kind        JobKind `json:"kind"`
+	KeepObjects bool `json:"keep_objects,omitempty,omitzero"`
+
+	// KeepSeries The new volume is no copy, but continues the backup's volume, and writes to its series.
+	KeepSeries bool    `json:"keep_series,omitempty,omitzero"`
+	Kind       JobKind `json:"kind"`
 
 	// Limits Example: {"burst_seconds":10,"bytes_per_second":104857600,"iops":2000}
 	Limits SetVolumeLimitsRequest `json:"limits,omitempty,omitzero"`
@@ -3472,8 +3508,7 @@ type JobRequest struct {
 	// NewLog Replace the volume's log, of which no replica may be left.
 	NewLog bool `json:"new_log,omitempty,omitzero"`
 
-	// OfCluster `this` confirms the disks of this site. Without it, a promotion fails for a volume that may have the disk of a drill: a primary that
-	// was promoted by force before, or a standby that has not followed since it has discarded its writes.
+	// OfCluster With `force`, the site whose disks the volumes get, as in the [plan](#operation/planRecovery).
 	OfCluster string `json:"of_cluster,omitempty,omitzero"`
 
 	// Options Options of a volume as a user has typed them, by the names of their flags. The server reads them as the command
@@ -3514,6 +3549,9 @@ type JobRequest struct {
 	// Store `cluster://` for the daemons' disks, or the URL of a folder or a bucket. For `create`, the default is the `default_store`
 	// of the list of volumes. An agent takes a job in a folder or a bucket only if its settings name that place.
 	Store string `json:"store,omitempty,omitzero"`
+
+	// TakeOver The backup ends the timelines of all other sites in the target.
+	TakeOver bool `json:"take_over,omitempty,omitzero"`
 
 	// Target A backup target. For `demote` and `promote`, the default is that of the volume's policy, or else the only one with its backups.
 	Target PolicyName `json:"target,omitempty,omitzero"`
@@ -4678,10 +4716,9 @@ type Protection struct {
 	// FreezeError Why the last attempt to freeze the guest has failed.
 	FreezeError string `json:"freeze_error,omitempty,omitzero"`
 
-	// Frontiers The moments that the other standbys of a standby's group are importing, or have imported last, if they are
-	// ahead of it. A policy skips none of them, so that the group gets common moments. Only `GET …/protection`
-	// has it.
-	Frontiers []time.Time `json:"frontiers,omitempty,omitzero"`
+	// Guest The series of the guest's other disks, by the IDs of their volumes. They are backed up with this volume. Only
+	// `GET …/protection` has it.
+	Guest map[string]string `json:"guest,omitempty,omitzero"`
 
 	// Members The series of the group's other volumes. Only `GET …/protection` has it.
 	Members *[]string `json:"members,omitempty"`
@@ -4694,7 +4731,7 @@ type Protection struct {
 	// they have the same owner, or a party in common. Absent without `together`.
 	Parties *[]string `json:"parties,omitempty"`
 
-	// Partners By policy, the series of the group's other volumes that have the policy. Only `GET …/protection` has it.
+	// Partners By policy, the series of the other volumes that the policy takes with this one. Only `GET …/protection` has it.
 	Partners map[string][]string `json:"partners,omitempty,omitzero"`
 	Policies []PolicyName        `json:"policies,omitempty,omitzero"`
 
@@ -5405,7 +5442,7 @@ type ReportProtectionRequest struct {
 	Followed    *string `json:"followed,omitempty"`
 	FreezeError *string `json:"freeze_error,omitempty"`
 
-	// Importing The `taken_at` of the backup that a standby begins to import; see `frontiers`.
+	// Importing It has no effect.
 	Importing *time.Time `json:"importing,omitempty"`
 
 	// Primary What the backup that a standby has followed last says of its primary. A promotion takes the group and the
@@ -6537,6 +6574,12 @@ type Verdict struct {
 	// Detail The reason as a sentence, with the remedy.
 	Detail string `json:"detail"`
 
+	// EndsUntil For `restore`, as in `JobRequest`.
+	EndsUntil int64 `json:"ends_until,omitempty,omitzero"`
+
+	// From For `drill`, the standby whose `snapshot` the volume clones.
+	From string `json:"from,omitempty,omitzero"`
+
 	// Group The same text for all disks of one guest.
 	Group string `json:"group,omitempty,omitzero"`
 
@@ -6545,6 +6588,9 @@ type Verdict struct {
 
 	// JobID An unfinished job that does this already.
 	JobID string `json:"job_id,omitempty,omitzero"`
+
+	// KeepSeries For `restore`, as in `JobRequest`.
+	KeepSeries bool `json:"keep_series,omitempty,omitzero"`
 
 	// Policies For `follow`, the policies of the new standby. For `restore` from an older backup, the policies of the
 	// volume's newest backup, which the job should name.
@@ -6567,6 +6613,9 @@ type Verdict struct {
 	// StepBackSeconds How much older that snapshot is than the volume's newest one, for the sake of its group.
 	StepBackSeconds int64      `json:"step_back_seconds,omitempty,omitzero"`
 	TakenAt         *time.Time `json:"taken_at,omitempty"`
+
+	// Targets For the reason `takes-over`, the targets that need a job `backup` with `take_over`.
+	Targets []string `json:"targets,omitempty,omitzero"`
 
 	// Together For `follow`, the group of the new standby.
 	Together string `json:"together,omitempty,omitzero"`
@@ -7658,7 +7707,7 @@ type PlanRecoveryParams struct {
 	// fail with `ambiguous`.
 	SeveralOwners bool `form:"several_owners,omitempty" json:"several_owners,omitempty,omitzero"`
 
-	// Volumes For `promote` and `demote`, in place of `of`, the names of the volumes of one guest.
+	// Volumes For `promote`, `demote` and `drill`, in place of `of`, names of volumes. Each stands for its guest.
 	Volumes []string `form:"volumes,omitempty" json:"volumes,omitempty,omitzero"`
 
 	// Except Volumes to leave out, by their names or series. They hold no group back.
@@ -7670,9 +7719,15 @@ type PlanRecoveryParams struct {
 	// Policy For `follow`, the policy of the standbys, which names the target.
 	Policy string `form:"policy,omitempty" json:"policy,omitempty,omitzero"`
 
-	// OfCluster For `restore`, only the backups of the cluster whose ID begins like this, or of `this` cluster. For `promote`, `this` keeps the disks
-	// that were promoted by force before. A volume that several sites may have written fails without it.
+	// OfCluster For `restore` and `promote`, the site whose writes count: the cluster whose ID begins like this, or `this`
+	// cluster. A guest that several sites have written fails without it.
 	OfCluster string `form:"of_cluster,omitempty" json:"of_cluster,omitempty,omitzero"`
+
+	// TakeOver For `restore`, the former site is lost, and the restored guests take its place.
+	TakeOver bool `form:"take_over,omitempty" json:"take_over,omitempty,omitzero"`
+
+	// End For `drill`, the drill's clones are deleted.
+	End bool `form:"end,omitempty" json:"end,omitempty,omitzero"`
 
 	// At For `restore`, no backup after this time.
 	At time.Time `form:"at,omitempty" json:"at,omitempty,omitzero"`

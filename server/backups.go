@@ -7,6 +7,7 @@ import (
 
 	"github.com/gravenio/graven/internal/auth/identity"
 	"github.com/gravenio/graven/internal/network/transfer"
+	"github.com/gravenio/graven/internal/volumes/recovery"
 	"github.com/gravenio/graven/internal/volumes/spec"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/server/internal/api"
@@ -54,6 +55,16 @@ func (s *Server) checkBackupJob(b *openapi.JobRequest) error {
 	}
 	if b.SkipDamage && b.Standby {
 		return invalid("skip_damage", "is not for a standby, whose disk must equal a backup")
+	}
+	switch {
+	case b.KeepSeries && b.Standby:
+		return invalid("keep_series", "is not for a standby, which always keeps its series")
+	case b.EndsUntil > 0 && !b.KeepSeries:
+		return invalid("ends_until", "needs keep_series")
+	case !b.Force && (b.AsIs || (b.OfCluster != "" && b.OfCluster != recovery.ThisCluster)):
+		return invalid("force", "is required with as_is, and with of_cluster")
+	case b.AsIs && b.OfCluster != "" && b.OfCluster != recovery.ThisCluster:
+		return invalid("as_is", "keeps the disks of this site, so of_cluster can only be this")
 	}
 	for _, name := range b.Without {
 		if _, ok := spec.Named(name); !ok {

@@ -90,15 +90,21 @@ func (s *Server) jobRequest(b openapi.JobRequest) (store.CreateJobRequest, error
 		volumes = []string{b.Volume}
 	}
 	if b.Target == "" && (b.Kind == openapi.JobDemote || b.Kind == openapi.JobPromote && !b.Force) {
-		if b.Target, err = s.targetOfSites(volumes[0]); err != nil {
+		if b.Target, err = s.targetOfSites(volumes); err != nil {
 			return store.CreateJobRequest{}, err
 		}
 	}
 	return store.CreateJobRequest{
 		Kind: string(b.Kind), Volumes: volumes, Creates: creates, From: snapshotOf(b.From), Snapshot: b.Snapshot, SizeBytes: b.SizeBytes,
 		WithSnapshots: b.WithSnapshots, Store: b.Store, Deadline: deadline, ByCaller: b.ByCaller,
-		Request: encoded(b), RequestHash: hash, Target: b.Target, Yields: b.Unhurried,
+		Request: encoded(b), RequestHash: hash, Target: b.Target, Yields: b.Unhurried, OfGuest: isOfGuest(&b),
 	}, checkStoreURL(b.Store)
+}
+
+// isOfGuest reports whether an agent of the previous release would do only a part of a job.
+func isOfGuest(b *openapi.JobRequest) bool {
+	isOfSeveral := len(b.Volumes) > 1 && (b.Kind == openapi.JobFollow || b.Kind == openapi.JobDemote)
+	return isOfSeveral || b.KeepSeries || b.TakeOver || b.OfCluster != ""
 }
 
 func createsVolume(b *openapi.JobRequest) bool {

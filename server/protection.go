@@ -22,10 +22,9 @@ func (s *Server) GetProtection(
 		return nil, &notFoundError{"volume", r.Volume}
 	}
 	out := deref(protection(v.Protection))
-	out.Partners, out.ClusterID = s.store.View().Partners(v.VolumeID), s.store.ClusterID()
+	out.Partners, out.Guest = s.store.View().Partners(v.VolumeID)
 	members, byTarget := s.store.View().Members(v.VolumeID)
-	out.Members, out.MembersIn = &members, byTarget
-	out.Frontiers = s.store.View().Frontiers(v.VolumeID)
+	out.Members, out.MembersIn, out.ClusterID = &members, byTarget, s.store.ClusterID()
 	return api.GetProtection200JSONResponse(out), nil
 }
 
@@ -51,7 +50,7 @@ func (s *Server) ReportProtection(
 	b := r.Body
 	report := store.ProtectionReport{
 		Target: b.Target, Damage: b.Damage, Split: b.Split, RetentionError: b.RetentionError,
-		FreezeError: b.FreezeError, ThawError: b.ThawError, Verified: b.Verified, Importing: b.Importing,
+		FreezeError: b.FreezeError, ThawError: b.ThawError, Verified: b.Verified,
 		Source:  decoded[*store.StandbySource](encoded(b.Source)),
 		Primary: decoded[*store.FollowedPrimary](encoded(b.Primary)),
 		Standby: b.Standby, Discard: b.Discard, Series: b.Series, Followed: b.Followed,
@@ -95,19 +94,21 @@ func protection(p *store.Protection) *openapi.Protection {
 	return out
 }
 
-// targetOfSites returns the target through which a volume switches sites, if there is no choice.
-func (s *Server) targetOfSites(volume string) (string, error) {
-	v, ok := s.store.View().Volume(volume)
-	if !ok {
-		return "", &notFoundError{"volume", volume}
-	}
-	has := deref(v.Protection)
+// targetOfSites returns the target through which the disks of a guest switch sites, if there is no choice.
+func (s *Server) targetOfSites(volumes []string) (string, error) {
 	var policies []openapi.Policy
-	for _, name := range has.Policies {
-		p, _ := s.policyNamed(name)
-		policies = append(policies, openapi.Policy{Backup: p.Backup})
+	var v store.Volume
+	for _, volume := range slices.Backward(volumes) {
+		var ok bool
+		if v, ok = s.store.View().Volume(volume); !ok {
+			return "", &notFoundError{"volume", volume}
+		}
+		for _, name := range deref(v.Protection).Policies {
+			p, _ := s.policyNamed(name)
+			policies = append(policies, openapi.Policy{Backup: p.Backup})
+		}
 	}
-	target, count := recovery.TargetOfSites(policies, protection(&has))
+	target, count := recovery.TargetOfSites(policies, protection(new(deref(v.Protection))))
 	if target == "" {
 		return "", invalid("target", "is required, because the policies of volume %s name %d targets", v.Name, count)
 	}

@@ -30,7 +30,7 @@ func (s *Server) PlanRecovery(
 type viewSource struct{ s *Server }
 
 func (v viewSource) Identify(ctx context.Context, f *recovery.Facts) error {
-	f.ClusterID, f.CreatedAt, f.Owns = v.s.store.ClusterID(), v.s.store.ClusterCreatedAt(), identity.From(ctx).Owns
+	f.ClusterID, f.Owns = v.s.store.ClusterID(), identity.From(ctx).Owns
 	return nil
 }
 

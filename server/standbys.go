@@ -122,14 +122,7 @@ func (f *standbys) noteSeries(until time.Time) {
 		f.seen = map[string]time.Time{}
 	}
 	volumes, _ := f.s.store.View().VolumesAfter("", math.MaxInt)
-	backsUp := func(name string) bool {
-		p, exists := f.s.policyNamed(name)
-		return !exists || p.Backup != ""
-	}
 	for i := range volumes {
-		if recovery.IsDrill(protection(volumes[i].Protection), backsUp) {
-			continue
-		}
 		series := cmp.Or(deref(volumes[i].Protection).Site.Series, volumes[i].VolumeID)
 		f.seen[series] = until
 	}
@@ -176,11 +169,11 @@ func (f *standbys) plan(ctx context.Context, p store.PolicySettings, state *foll
 	return recovery.Plan(r, facts)
 }
 
-// withHistories adds the older backups if a newest one may be that of a drill, or of a site that has given way.
+// withHistories adds the older backups if a newest one may not be the only head of its series.
 func (f *standbys) withHistories(
 	ctx context.Context, p store.PolicySettings, newest []openapi.Backup,
 ) ([]openapi.Backup, error) {
-	isDoubtful := func(b openapi.Backup) bool { return b.Discarded || b.Followed != "" }
+	isDoubtful := func(b openapi.Backup) bool { return b.Ended || b.Followed != "" }
 	if !slices.ContainsFunc(newest, isDoubtful) {
 		return newest, nil
 	}

@@ -89,10 +89,10 @@ func (v *View) TargetErrors() []TargetError { return v.jobs.TargetErrors() }
 func (v *View) TargetProblems() []string { return v.protection.TargetProblems() }
 
 // Partners returns, by policy, the series of the volumes that are taken at one moment with a volume.
-func (v *View) Partners(volumeID string) map[string][]string { return v.protection.Partners(volumeID) }
-
-// Frontiers returns the moments that the other standbys of a standby's group have reached before it.
-func (v *View) Frontiers(volumeID string) []time.Time { return v.protection.Frontiers(volumeID) }
+// guest has the series of all volumes that are backed up with it, by their IDs.
+func (v *View) Partners(volumeID string) (byPolicy map[string][]string, guest map[string]string) {
+	return v.protection.Partners(volumeID)
+}
 
 // Members returns the sorted series of the other volumes of a volume's group; an empty list without a group.
 // byTarget has those with a backup in each target.

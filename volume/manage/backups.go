@@ -136,7 +136,7 @@ func (m *Manager) exportBackup(
 		if err != nil {
 			return nil, err
 		}
-		b, err := t.newest(ctx, found, of.Volume, false)
+		b, err := t.newest(ctx, found, of, of.Volume)
 		if err != nil {
 			return nil, err
 		}
@@ -227,16 +227,9 @@ func (m *Manager) inTarget(
 	ctx context.Context, name string, do func(*openTarget) ([]*backup.Backup, error),
 ) (_ []openapi.Backup, err error) {
 	defer classify(ctx, &err)
-	f, err := m.targets.Read(name)
-	if err != nil {
+	t := m.withoutTarget()
+	if t.Target, err = m.openTarget(ctx, name); err != nil {
 		return nil, err
-	}
-	quiet := *m
-	t := &openTarget{m: &quiet, notes: m.begin().Feedback}
-	quiet.notify, quiet.progress = t.notes.Pass, nil
-	if t.Target, err = backup.Open(ctx, f); err != nil {
-		host, _ := os.Hostname() // the user of a job is elsewhere
-		return nil, fmt.Errorf("on host %s: %w", host, err)
 	}
 	defer t.Close()
 	defer t.notes.Track(feedback.Backup, t.progress)()
@@ -251,6 +244,26 @@ func (m *Manager) inTarget(
 		}
 	}
 	return all, nil
+}
+
+func (m *Manager) withoutTarget() *openTarget {
+	quiet := *m
+	t := &openTarget{m: &quiet, notes: m.begin().Feedback}
+	quiet.notify, quiet.progress = t.notes.Pass, nil
+	return t
+}
+
+func (m *Manager) openTarget(ctx context.Context, name string) (*backup.Target, error) {
+	f, err := m.targets.Read(name)
+	if err != nil {
+		return nil, err
+	}
+	t, err := backup.Open(ctx, f)
+	if err != nil {
+		host, _ := os.Hostname() // the user of a job is elsewhere
+		return nil, fmt.Errorf("on host %s: %w", host, err)
+	}
+	return t, nil
 }
 
 func (t *openTarget) progress() feedback.Progress {

@@ -42,7 +42,7 @@ func (m *Manager) ServeBackup(
 		if err != nil {
 			return nil, err
 		}
-		b, err := t.newest(ctx, found, of.Volume, false)
+		b, err := t.newest(ctx, found, of, of.Volume)
 		if err != nil {
 			return nil, err
 		}

@@ -48,7 +48,7 @@ func (t *openTarget) addPolicies(ctx context.Context, s *backup.Site) error {
 		return err
 	}
 	s.Record.Members, s.Record.Partners, s.Record.ClusterID = has.Members, has.Partners, has.ClusterID
-	s.Record.MembersIn = has.MembersIn
+	s.Record.MembersIn, s.Record.Guest = has.MembersIn, has.Guest
 	return t.describePolicies(ctx, s, s.Record.Policies)
 }
 
@@ -64,14 +64,6 @@ func (t *openTarget) describePolicies(ctx context.Context, s *backup.Site, names
 		}
 	}
 	return nil
-}
-
-// addFrontiers gives a standby the moments that it must not skip.
-func (t *openTarget) addFrontiers(ctx context.Context, s *backup.Site) error {
-	api := t.m.cluster.API
-	has, err := apicall.Answer[openapi.Protection](api.GetProtectionWithResponse(ctx, s.Description.VolumeID))
-	s.Record.Frontiers = has.Frontiers
-	return err
 }
 
 // siteVolume implements backup.Volume.
@@ -132,7 +124,7 @@ func (s *siteVolume) Report(ctx context.Context, r openapi.ReportProtectionReque
 func (s *siteVolume) Retention(ctx context.Context, name string) (*backup.Retention, error) {
 	api := s.m.cluster.API
 	has, err := apicall.Answer[openapi.Protection](api.GetProtectionWithResponse(ctx, s.id))
-	if err != nil || !slices.Contains(has.Policies, name) {
+	if err != nil || (!slices.Contains(has.Policies, name) && len(has.Partners[name]) == 0) { // or its guest has it
 		return nil, err
 	}
 	policy, err := apicall.Answer[openapi.Policy](api.GetPolicyWithResponse(ctx, name))

@@ -61,7 +61,7 @@ func (m *Manager) RunJob(ctx context.Context, jobID string) (_ *openapi.Job, err
 	if err := reachStores(ctx, m.begin(), found); err != nil {
 		return found, err
 	}
-	r := m.commandClaim(jobID, append(jobkind.Names(), jobkind.Undo)...)
+	r := m.commandClaim(jobID, append(jobkind.Names(), jobkind.Undo, jobkind.Guest)...)
 	return owner.One(ctx, m.cluster.API, r, func(ctx context.Context, c *owner.Claim) (*openapi.JobResult, error) {
 		return m.doJob(ctx, c, &gateway.Owner{Name: "command"}, nil)
 	})

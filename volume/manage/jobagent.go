@@ -107,13 +107,14 @@ func (m *Manager) TakeJobs(ctx context.Context, o AgentOptions) error {
 	remoteMemory, half := semaphore.NewWeighted(most), (slots+1)/2
 	short := jobkind.Where(func(k jobkind.Kind) bool { return !k.Slow && !k.HasTarget })
 	long := jobkind.Where(func(k jobkind.Kind) bool { return k.Slow && !k.HasTarget })
+	remote := jobkind.Where(func(k jobkind.Kind) bool { return k.HasTarget })
 	loop := &owner.Loop{
 		API: m.cluster.API, Logger: m.cluster.Logger, TargetSlots: half,
 		Request: openapi.ClaimJobRequest{Owner: name, DaemonID: o.DaemonID, Stores: stores.urls()},
 		Lanes: []owner.Lane{
 			{Kinds: append(short, jobkind.Undo), Slots: slots},
 			{Kinds: append(long, imported.CleanupKind), Slots: half},
-			{Kinds: jobkind.Where(func(k jobkind.Kind) bool { return k.HasTarget }), Slots: targetsAtOnce * half},
+			{Kinds: append(remote, jobkind.Guest), Slots: targetsAtOnce * half},
 		},
 		Work: func(ctx context.Context, c *owner.Claim) (*openapi.JobResult, error) {
 			lane, needs := memory[jobkind.Of(c.Job.Kind).Slow], min(most, ringOf(ctx, c))

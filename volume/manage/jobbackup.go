@@ -34,7 +34,7 @@ func withTarget(work targetWork) func(*job, context.Context) (*openapi.JobResult
 			return work(j, ctx, t)
 		}
 		if j.request.Force {
-			_, err := do(&openTarget{m: j.Manager, notes: j.begin().Feedback})
+			_, err := do(j.withoutTarget())
 			return r, err
 		}
 		all, err := j.inTarget(ctx, j.request.Target, do)
@@ -95,6 +95,10 @@ func (j *job) backup(ctx context.Context, t *openTarget) ([]*backup.Backup, erro
 		}
 		id = own.SnapshotID
 	}
+	if j.request.TakeOver {
+		made, err := s.TakeOver(ctx, id)
+		return []*backup.Backup{made}, err
+	}
 	made, err := s.Backup(ctx, id, policy)
 	return []*backup.Backup{made}, err
 }
@@ -150,55 +154,4 @@ func (j *job) deleteBackup(ctx context.Context, t *openTarget) ([]*backup.Backup
 		return nil, nil
 	}
 	return deleted, err
-}
-
-func (j *job) follow(ctx context.Context, t *openTarget) ([]*backup.Backup, error) {
-	s, err := t.site(ctx, j.volume.VolumeID, false)
-	if err == nil && s.Record.Discard {
-		err = t.addPolicies(ctx, s)
-	}
-	follow := (*backup.Site).Follow
-	if err == nil && s.Record.Together != "" && j.Job.Policy != nil { // its next job goes on
-		follow, err = (*backup.Site).FollowOnce, t.addFrontiers(ctx, s)
-	}
-	if err != nil {
-		return nil, err
-	}
-	followed, err := follow(s, ctx)
-	if err == nil {
-		t.followGroup(ctx, s)
-	}
-	return []*backup.Backup{followed}, err
-}
-
-func (j *job) demote(ctx context.Context, t *openTarget) ([]*backup.Backup, error) {
-	s, err := t.site(ctx, j.volume.VolumeID, false)
-	if err == nil {
-		err = t.addPolicies(ctx, s)
-	}
-	if err != nil {
-		return nil, err
-	}
-	final, err := s.Demote(ctx, j.request.Discard)
-	if err == nil && final != nil && j.request.Discard {
-		t.discardElsewhere(ctx, s)
-	}
-	return []*backup.Backup{final}, err
-}
-
-// discardElsewhere keeps the volume's other targets from restoring what it has given up. The demotion counts without
-// them, since they may have been lost with the site.
-func (t *openTarget) discardElsewhere(ctx context.Context, s *backup.Site) {
-	for _, has := range s.Record.Backups {
-		if has.Target == t.Name {
-			continue
-		}
-		_, err := t.m.inTarget(ctx, has.Target, func(other *openTarget) ([]*backup.Backup, error) {
-			return nil, s.DiscardIn(ctx, other.Target)
-		})
-		if err != nil {
-			t.notes.Warnf("target %s may still restore the discarded writes of %s: %v; repeat the command before the "+
-				"volume follows, or delete its newest backups there", has.Target, s.Description.Name, err)
-		}
-	}
 }

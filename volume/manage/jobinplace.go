@@ -20,11 +20,7 @@ func (j *job) restoreInPlace(ctx context.Context, t *openTarget) ([]*backup.Back
 	if err != nil {
 		return nil, err
 	}
-	var here planner.Here
-	if here.Volume, err = t.primaryOf(ctx, j.volume.VolumeID, found[0].Public().Series); err != nil {
-		return nil, err
-	}
-	b, err := t.newestFor(found, name, here)
+	b, err := t.newest(ctx, found, SnapshotName{name, snapshot}, j.volume.VolumeID)
 	if err != nil {
 		return nil, err
 	}

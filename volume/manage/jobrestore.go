@@ -37,7 +37,25 @@ func (j *job) restore(ctx context.Context, t *openTarget) ([]*backup.Backup, err
 		_, err = apicall.Checked(j.cluster.API.SetProtectionWithResponse(
 			ctx, j.volume.VolumeID, nil, change))
 	}
+	if err == nil && j.request.KeepSeries {
+		err = j.keepSeries(ctx, t, b)
+	}
 	return []*backup.Backup{b}, err
+}
+
+// keepSeries has the job's volume continue the backup's. Whoever has lost that volume since gets only a copy.
+func (j *job) keepSeries(ctx context.Context, t *openTarget, b *backup.Backup) error {
+	if err := t.MayFollow(ctx, j.query("", ""), b); errors.Is(err, fault.ErrInvalid) {
+		t.notes.Notef("volume %s begins a series of its own, because its original has another owner now", j.volume.Name)
+		return nil
+	} else if err != nil {
+		return err
+	}
+	guest, err := j.guest(ctx, t)
+	if err != nil {
+		return err
+	}
+	return guest[0].Continue(ctx, b, j.request.EndsUntil)
 }
 
 // warnOfLostTarget is for a volume that inherits a policy by its name, which here is that of a policy without backups.
@@ -86,7 +104,7 @@ func (j *job) restoreDisk(ctx context.Context, t *openTarget) (*backup.Backup, e
 		return nil, err
 	}
 
-	b, unclear := t.newest(ctx, found, name, j.request.Standby)
+	b, unclear := t.newest(ctx, found, SnapshotName{name, snapshot}, name)
 	var from backup.Position
 	for _, s := range left {
 		at := backup.Position(imported.Identity(s.ID))
@@ -221,8 +239,8 @@ func (j *job) takeLastRights(ctx context.Context, t *openTarget, b *backup.Backu
 		return err
 	}
 	last := *former
-	for _, i := range planner.States(backup.Listed(all), planner.Here{}) {
-		if all[i].Snapshot != "" { // or else its manifest is damaged
+	for i, listed := range backup.Listed(all) {
+		if listed.Snapshot != "" && !listed.Discarded { // without a snapshot, its manifest is damaged
 			last = all[i].Volume.Specification()
 		}
 	}

@@ -35,7 +35,7 @@ type apiSource struct{ m *Manager }
 
 func (s apiSource) Identify(ctx context.Context, f *planner.Facts) error {
 	status, err := apicall.Answer[openapi.Status](s.m.cluster.API.GetStatusWithResponse(ctx))
-	f.ClusterID, f.CreatedAt = status.ClusterID, status.ClusterCreatedAt
+	f.ClusterID = status.ClusterID
 	if c := status.Caller; c != nil {
 		f.Owns = rightsOf(c.Name, c.Groups, slices.Contains(c.Roles, string(identity.RoleAdmin)))
 	}

@@ -14,6 +14,12 @@ import (
 // A primary's group and policies change while its standby exists. If the standby can't get them, its job still counts,
 // and warns.
 
+func (t *openTarget) followGroups(ctx context.Context, guest backup.Guest) {
+	for _, s := range guest {
+		t.followGroup(ctx, s)
+	}
+}
+
 // followGroup moves a standby to the group to which its primary has moved. The record keeps the former group until the
 // standby has left it, so each later job repeats a move that has failed.
 func (t *openTarget) followGroup(ctx context.Context, s *backup.Site) {
@@ -48,10 +54,10 @@ func (t *openTarget) groupOf(ctx context.Context, s *backup.Site) (string, error
 }
 
 // lackedPolicies returns the policies of a standby's primary that came after the standby, or have another target. A
-// standby without a policy that has a target is for a drill, and lacks none.
+// standby without a policy that has a target is a copy, and lacks none.
 func lackedPolicies(s *backup.Site) []string {
 	has := &s.Record
-	if has.Primary == nil || !s.HasPolicyWithTarget() {
+	if has.Primary == nil || !slices.ContainsFunc(s.Policies, func(p openapi.Policy) bool { return p.Backup != "" }) {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(has.Primary.Policies), func(policy string) bool {

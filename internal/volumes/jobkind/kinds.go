@@ -9,6 +9,10 @@ import (
 // Any other owner would continue that job.
 const Undo = "undo"
 
+// Guest is what an owner names among its kinds of jobs if it follows and demotes all disks of a guest in one job, and
+// records timelines. Any other owner would do only a part of such a job.
+const Guest = "guest"
+
 // Kind has the rules for the jobs of a kind. Its lists are separated by spaces.
 type Kind struct {
 	Name string

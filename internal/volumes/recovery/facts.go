@@ -16,14 +16,9 @@ import (
 	"github.com/gravenio/graven/internal/volumes/hostlist"
 	"github.com/gravenio/graven/internal/volumes/imported"
 	"github.com/gravenio/graven/internal/volumes/schedule"
+	"github.com/gravenio/graven/internal/volumes/timeline"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
-)
-
-// The names of the snapshots that a change of roles takes begin with these words.
-const (
-	Demoted  = "demoted:"
-	Promoted = "promoted:"
 )
 
 // BeforeRestore begins the name of the snapshot in which a restore in place keeps the former disk.
@@ -67,8 +62,6 @@ func originalName(snapshot string) string { return spareSuffix.ReplaceAllString(
 type Facts struct {
 	Now       time.Time
 	ClusterID string
-	// CreatedAt is the cluster's, or zero.
-	CreatedAt time.Time
 	Policies  []openapi.Policy
 	// Owns is nil for an admin.
 	Owns Rights
@@ -76,14 +69,13 @@ type Facts struct {
 	Backups, Unfinished []openapi.Backup
 	Jobs                []openapi.Job // the unfinished ones
 	Volumes             []Volume
-	// OfForced has the backups of each volume that was promoted by force, by the volume's ID. Only a planned promotion
-	// needs them.
-	OfForced map[string][]Listing
+	// OfPromoted has the backups of the primaries that have been standbys, by their IDs. Only a planned promotion needs
+	// them.
+	OfPromoted map[string]Listing
 }
 
 // Listing has the backups of one series in one target, or says why they could not be read.
 type Listing struct {
-	Target  string
 	Backups []openapi.Backup
 	Err     error
 }
@@ -95,7 +87,6 @@ type Rights func(owner string, groups []string) bool
 type Volume struct {
 	ID, Name, Owner string
 	Groups          []string
-	CreatedAt       time.Time
 	Protection      openapi.Protection
 	// IsInUse says that the volume has a gateway, and IsUnfinished that an import has changed only a part of it.
 	IsInUse, IsUnfinished bool
@@ -107,6 +98,8 @@ type Volume struct {
 	RollbackTo string
 	// WantsNoPolicy says that the volume was given the policy none.
 	WantsNoPolicy bool
+	// Origin is the ID of the volume of whose snapshot this one is a clone, or "".
+	Origin string
 	// IsWritten says that the disk equals none of the snapshots that both sites have. Only a job can know that.
 	IsWritten bool
 	Snapshots []Snapshot // the oldest first
@@ -116,13 +109,14 @@ type Volume struct {
 func VolumeOf(v *openapi.Volume) Volume {
 	isOfJob := v.Log.Writer != nil && v.Log.Writer.Name == apicall.CommandWriter // such as that of a policy
 	out := Volume{
-		ID: v.VolumeID, Name: v.Name, Owner: v.Log.Owner, Groups: v.Log.Groups, CreatedAt: v.CreatedAt,
+		ID: v.VolumeID, Name: v.Name, Owner: v.Log.Owner, Groups: v.Log.Groups,
 		Protection:   *cmp.Or(v.Protection, &openapi.Protection{}),
 		IsInUse:      (v.State == openapi.VolumeServed && !isOfJob) || v.Publication != nil,
 		IsUnfinished: v.UnfinishedImport != nil,
 		IsDeleting:   v.State == openapi.VolumeDeleting,
 		RollbackTo:   cmp.Or(v.UnfinishedImport, &openapi.UnfinishedImport{}).RollbackTo,
 	}
+	out.Origin = cmp.Or(v.ClonedFrom, &openapi.ClonedFrom{}).VolumeID
 	out.WantsNoPolicy = v.Spec.DefaultPolicy != nil && !*v.Spec.DefaultPolicy && len(out.Protection.Policies) == 0
 
 	var hosts hostlist.List
@@ -164,11 +158,6 @@ func (v *Volume) sharesParty(o *Volume) bool {
 	return shareParty(v.Owner, v.parties(), o.Owner, o.parties())
 }
 
-// mayShareGroup is sharesParty for standbys, which get no parties from the backups of older releases.
-func (v *Volume) mayShareGroup(o *Volume) bool {
-	return v.sharesParty(o) || shareParty(v.Owner, v.Groups, o.Owner, o.Groups)
-}
-
 // parties returns the groups of clients by which the volume can share its group. If the server does not tell, any can.
 func (v *Volume) parties() []string { return *cmp.Or(v.Protection.Parties, &v.Groups) }
 
@@ -185,24 +174,16 @@ type Snapshot struct {
 	Time time.Time
 }
 
-// ShowsRole reports whether the snapshot tells that its volume was a standby or a primary then. A user may take
-// snapshots in any role.
-func (s Snapshot) ShowsRole() bool {
-	return imported.Is(s.ID) || isOfSwitch(s.Name) || schedule.IsAutomatic(s.Name)
-}
+func (s Snapshot) identity() string { return fmt.Sprintf("%016x", imported.Identity(s.ID)) }
 
-// isBeforeRestore is false for a copy, as a restore of such a snapshot's backup makes it.
-func (s Snapshot) isBeforeRestore() bool {
-	return strings.HasPrefix(s.Name, BeforeRestore) && !imported.Is(s.ID)
-}
-
-func isOfSwitch(snapshot string) bool {
-	return strings.HasPrefix(snapshot, Demoted) || strings.HasPrefix(snapshot, Promoted)
+// IsShared reports whether both sites have the snapshot. A standby's disk equals the newest such snapshot.
+func (s Snapshot) IsShared() bool {
+	return imported.Is(s.ID) || (!imported.IsMark(s.ID) && strings.HasPrefix(s.Name, timeline.Demoted))
 }
 
 // Source reads the facts: from the API, or from an API server's view.
 type Source interface {
-	// Identify sets ClusterID, CreatedAt and Owns.
+	// Identify sets ClusterID and Owns.
 	Identify(ctx context.Context, f *Facts) error
 	Policies(ctx context.Context) ([]openapi.Policy, error)
 	// Backups lists one series, or the whole target for the series "".
@@ -234,58 +215,33 @@ func PlanFrom(ctx context.Context, from Source, r *Request, now time.Time) (*ope
 			concerned[v.Volume], concerned[v.Series] = true, true
 		}
 	}
-	for i := range f.Backups {
-		if b := &f.Backups[i]; concerned[b.Series] {
-			concerned[b.Volume] = true
-		}
-	}
+	f.OfPromoted = map[string]Listing{}
+	failures := map[string]error{} // a target that fails is asked only once
 	for i := range f.Volumes {
-		if v := &f.Volumes[i]; concerned[v.Name] {
-			if v.Snapshots, err = SnapshotsOf(ctx, from, v.ID); err != nil {
-				return nil, err
-			}
+		v := &f.Volumes[i]
+		if !concerned[v.Name] && !concerned[v.series()] {
+			continue
 		}
-	}
-	if r.Action == openapi.RecoveryPromote && !r.Force {
-		f.readForced(ctx, from, r, concerned)
+		if v.Snapshots, err = SnapshotsOf(ctx, from, v.ID); err != nil {
+			return nil, err
+		}
+		target := cmp.Or(r.Target, v.Protection.Target)
+		if r.Action != openapi.RecoveryPromote || r.Force || !v.mayHaveRival() || target == "" {
+			continue
+		}
+		var list openapi.BackupList
+		if failures[target] == nil {
+			limited, cancel := context.WithTimeout(ctx, seriesTime)
+			list, failures[target] = from.Backups(limited, target, v.series())
+			cancel()
+		}
+		f.OfPromoted[v.ID] = Listing{list.Items, failures[target]}
 	}
 	return Plan(r, f)
 }
 
 // seriesTime limits the listing of one series. The guests of a planned switch are stopped while it runs.
 const seriesTime = time.Minute
-
-// readForced sets OfForced. A target that fails is asked only once, and stops no other guest's switch.
-func (f *Facts) readForced(ctx context.Context, from Source, r *Request, concerned map[string]bool) {
-	f.OfForced = map[string][]Listing{}
-	failures := map[string]error{}
-	for i := range f.Volumes {
-		v := &f.Volumes[i]
-		if !concerned[v.Name] || !v.WasForced() {
-			continue
-		}
-		for _, target := range f.switchTargets(v, r.Target) {
-			var list openapi.BackupList
-			if failures[target] == nil {
-				limited, cancel := context.WithTimeout(ctx, seriesTime)
-				list, failures[target] = from.Backups(limited, target, v.series())
-				cancel()
-			}
-			f.OfForced[v.ID] = append(f.OfForced[v.ID], Listing{target, list.Items, failures[target]})
-		}
-	}
-}
-
-// switchTargets returns the targets through which another site may hand a volume over. chosen may be "".
-func (f *Facts) switchTargets(v *Volume, chosen string) []string {
-	targets := f.policyTargets(v)
-	for _, other := range []string{chosen, v.Protection.Target} {
-		if other != "" && !slices.Contains(targets, other) {
-			targets = append(targets, other)
-		}
-	}
-	return targets
-}
 
 // policyTargets returns the targets that a volume's policies name.
 func (f *Facts) policyTargets(v *Volume) (targets []string) {

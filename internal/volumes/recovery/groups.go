@@ -2,15 +2,17 @@ package recovery
 
 import (
 	"cmp"
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 )
 
-// A new volume gets its group from a backup, but the cluster may use that group's name for another guest, or the group
-// may be full. This file chooses the groups of new volumes, and of standbys whose primaries have moved.
+// A standby gets its group from a backup, but the cluster may use that group's name for another guest. This file chooses
+// the groups of new standbys, and of standbys whose primaries have moved.
 
 // GroupOf returns the group for a standby. That is the group of its guest's other disks in this cluster, whose name may
 // be from before a switch of sites. The first disk gets its primary's, with a suffix if another guest of this cluster
@@ -101,49 +103,29 @@ func (p *planner) planGroups() {
 		v := &p.Facts.Volumes[i]
 		byGroup[v.Protection.Together] = append(byGroup[v.Protection.Together], *v)
 	}
-	for _, s := range where(p.all, (*series).isPlanned) {
-		b := s.newest().backup
+	for _, d := range where(p.all, (*disk).isPlanned) {
+		b := d.newest().backup
 		if b.Together == "" {
 			continue
 		}
 		primary := &openapi.FollowedPrimary{Together: b.Together, ClusterID: b.ClusterID, Members: b.Members}
 		others := slices.Concat(byGroup[b.Together], byGroup[SpareName(b.Together, b.ClusterID)])
-		for _, id := range listOf(b.Members) {
-			if o := p.byKey[id]; o != nil && o.volume != nil {
-				others = append(others, *o.volume)
+		for _, series := range listOf(b.Members) {
+			if v := p.volumeOf(series); v != nil {
+				others = append(others, *v)
 			}
 		}
 		together := GroupOf(primary, others, p.Jobs)
 		if together != b.Together {
-			s.verdict.Together = together
-			s.warn("its group is called %s here, and %s at the other site", together, b.Together)
+			d.verdict.Together = together
+			d.warn("its group is called %s here, because the name %s is taken", together, b.Together)
 		}
 		has := openapi.Protection{Together: together, Primary: primary}
-		byGroup[together] = append(byGroup[together], Volume{ID: s.id, Protection: has})
+		byGroup[together] = append(byGroup[together], Volume{ID: d.series, Protection: has})
 	}
 }
 
-// maxGroup is how many volumes a group can have.
-const maxGroup = 16
-
-// makeRoomInGroups restores the disks that have left a guest without its group, if they could take the places of its
-// present disks.
-func (p *planner) makeRoomInGroups() {
-	isNew := func(s *series) bool { return s.isPlanned() && !s.verdict.InPlace && s.spec.Together != "" }
-	added := where(p.all, isNew)
-	for _, s := range where(added, func(s *series) bool { return s.verdict.Reason == leftGroup }) {
-		together := s.spec.Together
-		count := len(where(added, func(o *series) bool {
-			return o.spec.Together == together && shareParty(s.spec.Owner, s.spec.Groups, o.spec.Owner, o.spec.Groups)
-		}))
-		for _, v := range p.byGroup[together] {
-			if shareParty(s.spec.Owner, s.spec.Groups, v.Owner, v.parties()) {
-				count++
-			}
-		}
-		if count > maxGroup {
-			s.verdict.WithoutGroup = true
-			s.warn("it gets no group, because %s would have more than %d volumes", together, maxGroup)
-		}
-	}
+// SpareName adds the beginning of an ID to the name of a volume or a group, if that name is taken.
+func SpareName(name, id string) string {
+	return fmt.Sprintf("%s-%.8s", words.Clip(name, maxSpareBase), id)
 }

@@ -36,12 +36,12 @@ func (p *planner) planPolicies(target string) {
 	// A default would also reach the volumes of a cluster that only takes some guests in.
 	keepsDefault := schedule.Choice(p.Of) == schedule.AllVolumes && !p.makesStandbys() &&
 		!slices.ContainsFunc(p.Policies, func(o openapi.Policy) bool { return o.Default })
-	fresh := where(p.all, func(s *series) bool { return s.isPlanned() && !s.verdict.InPlace && s.verdict.JobID == "" })
-	slices.SortStableFunc(fresh, func(a, b *series) int { return a.lastTime().Compare(b.lastTime()) })
+	fresh := where(p.all, func(d *disk) bool { return d.isPlanned() && !d.verdict.InPlace && d.verdict.JobID == "" })
+	slices.SortStableFunc(fresh, func(a, b *disk) int { return a.newest().time.Compare(b.newest().time) })
 
 	lacking := map[string]openapi.Policy{}
-	for _, s := range fresh {
-		for _, policy := range s.policies {
+	for _, d := range fresh {
+		for _, policy := range d.policies {
 			if p.policy(policy.Name) == nil {
 				policy.Follow, policy.Default = "", policy.Default && keepsDefault
 				lacking[policy.Name] = policy
@@ -61,16 +61,16 @@ func (p *planner) planPolicies(target string) {
 	}
 
 	// A standby follows the target of each of its policies. So it gets those with another target only at its promotion.
-	for _, s := range fresh {
-		s.verdict.Policies = []string{p.Policy}
-		for _, name := range s.spec.Policies {
+	for _, d := range fresh {
+		d.verdict.Policies = []string{p.Policy}
+		for _, name := range d.spec.Policies {
 			policy, exists := lacking[name]
 			if own := p.policy(name); own != nil {
 				policy, exists = *own, true
 			}
 			suits := exists && name != p.Policy && (policy.Backup == "" || policy.Backup == target)
-			if suits && len(s.verdict.Policies) < schedule.MaxOfVolume {
-				s.verdict.Policies = append(s.verdict.Policies, name)
+			if suits && len(d.verdict.Policies) < schedule.MaxOfVolume {
+				d.verdict.Policies = append(d.verdict.Policies, name)
 			}
 		}
 	}
@@ -78,17 +78,17 @@ func (p *planner) planPolicies(target string) {
 
 // warnOfWeakerPolicies names each policy of the cluster that protects less than its namesake at the volumes' former
 // cluster. It warns once for a policy, by the settings of the newest backup.
-func (p *planner) warnOfWeakerPolicies(fresh []*series) {
+func (p *planner) warnOfWeakerPolicies(fresh []*disk) {
 	isCompared := map[string]bool{}
-	for _, s := range slices.Backward(fresh) {
-		for i := range s.policies {
-			former, own := &s.policies[i], p.policy(s.policies[i].Name)
-			if own == nil || isCompared[own.Name] || slices.Contains(s.clusters, p.ClusterID) {
+	for _, d := range slices.Backward(fresh) {
+		for i := range d.policies {
+			former, own := &d.policies[i], p.policy(d.policies[i].Name)
+			if own == nil || isCompared[own.Name] || d.site() == p.ClusterID {
 				continue
 			}
 			isCompared[own.Name] = true
 			if lacks := shortfalls(own, former); len(lacks) > 0 {
-				s.warn("this cluster's policy %s has %s, unlike the policy of that name at the other cluster: see "+
+				d.warn("this cluster's policy %d has %d, unlike the policy of that name at the other cluster: see "+
 					"`graven policy ls`", own.Name, words.List(lacks))
 			}
 		}
@@ -97,26 +97,26 @@ func (p *planner) warnOfWeakerPolicies(fresh []*series) {
 
 // keepLastPolicies gives a volume that gets an older backup the policies of its newest. The older backup may name
 // policies whose settings no list has, and the volume would then get none. Only an admin creates policies.
-func (p *planner) keepLastPolicies(fresh []*series, lacking map[string]openapi.Policy) {
+func (p *planner) keepLastPolicies(fresh []*disk, lacking map[string]openapi.Policy) {
 	isMissing := func(name string) bool { return p.policy(name) == nil && (lacking[name].Name == "" || p.Owns != nil) }
-	for _, s := range fresh {
-		if s.moment.backup.Spec == nil && !slices.ContainsFunc(s.spec.Policies, isMissing) {
-			s.verdict.Policies = s.spec.Policies
+	for _, d := range fresh {
+		if d.current().backup.Spec == nil && !slices.ContainsFunc(d.spec.Policies, isMissing) {
+			d.verdict.Policies = d.spec.Policies
 		}
 	}
 }
 
 // warnOfLostDefault is for a site that is restored in several runs. The first run can't know that the rest follows, and
 // a later one changes no policy that exists.
-func (p *planner) warnOfLostDefault(fresh []*series) {
+func (p *planner) warnOfLostDefault(fresh []*disk) {
 	isDefault := func(o openapi.Policy) bool { return o.Default }
 	if slices.ContainsFunc(slices.Concat(p.Policies, p.created), isDefault) {
 		return
 	}
-	for _, s := range slices.Backward(fresh) {
-		if i := slices.IndexFunc(s.policies, isDefault); i >= 0 && !slices.Contains(s.clusters, p.ClusterID) {
-			s.warn("its policy %s was the default of its cluster, but new volumes here get no policy: "+
-				"`graven policy set %[1]s --default` changes that", s.policies[i].Name)
+	for _, d := range slices.Backward(fresh) {
+		if i := slices.IndexFunc(d.policies, isDefault); i >= 0 && d.site() != p.ClusterID {
+			d.warn("its policy %d was the default of its cluster, but new volumes here get no policy: "+
+				"`graven policy set %[1]d --default` changes that", d.policies[i].Name)
 			return
 		}
 	}

@@ -3,216 +3,153 @@ package recovery
 import (
 	"cmp"
 	"slices"
-	"strings"
 
-	"github.com/gravenio/graven/internal/volumes/schedule"
+	"github.com/gravenio/graven/internal/volumes/timeline"
 	"github.com/gravenio/graven/openapi"
 )
 
-// planPromotions gives the standbys of a guest one group, because one job promotes them.
+const stillImported = "its first backup is still being imported: repeat the command when that job has ended"
+
+// planPromotions reads no target for a standby. Its job finds out whether the other site has been demoted.
 func (p *planner) planPromotions() {
-	p.refuseFormerNames(p.open())
-	standbys := p.open()
-	p.readStandbys(standbys)
-	p.addMissingStandbys(standbys)
-	for _, s := range where(standbys, func(s *series) bool { return s.isOpen() && !p.Apart }) {
-		drills := where(p.membersOf(s), func(o *series) bool {
-			return o.verdict.Reason == missedSwitch || o.verdict.Reason == twoSites
-		})
-		if len(drills) > 0 {
-			s.fail(groupBlocked, "it was left alone, because %s of its group has failed", drills[0].name)
+	drills := p.Action == openapi.RecoveryDrill
+	for _, d := range p.open() {
+		switch has := &d.volume.Protection; {
+		case !has.Standby && slices.ContainsFunc(p.jobsOf[d.name], func(j *openapi.Job) bool { return j.Request.Standby }):
+			d.fail(unfinished, stillImported)
+		case !has.Standby && drills && len(p.Request.Volumes) > 0:
+			d.fail(isStandby, "it is no standby: `graven volume clone` copies a snapshot of a primary")
+		case !has.Standby && (drills || (len(has.Backups) == 0 && has.Followed == "" && p.choosesMany())):
+			d.skip(noBackup, "it is no standby of another site")
+			d.isIgnored = true
+		case !has.Standby:
+			p.keepPrimary(d)
+		case drills:
+		case p.Force && p.OfCluster == "" && has.Split != "":
+			d.fail(split, "%s: choose a site with --of-cluster", has.Split)
+		case p.Force && p.OfCluster == "" && has.Discard:
+			d.fail(split, "it has not followed since `demote --discard`, so it has the writes that were to be given up: "+
+				"wait for the other site's next backup, or choose a site with --of-cluster")
+		default:
+			p.refuseBusy(d)
 		}
 	}
-	guests := p.guestsOf(standbys)
-	for _, guest := range guests {
-		p.refuseLockedGuest(guest)
-	}
-	if p.Force {
-		p.planForce(guests)
-	}
-	for _, guest := range guests {
-		g := &group{} // also gets a former disk that returns to the same moment
-		for _, s := range where(guest, func(s *series) bool { return !s.hasFailed() }) {
-			if g.add(s); s.isOpen() {
-				s.plan(switches, "it becomes the primary if the target has the other site's final backup")
-			}
-			if name := s.volume.NameAtOtherSite(); name != "" {
-				s.warn("the other site calls it %s", name)
-			}
+	p.refuseWrongNames()
+	p.failGuests()
+	switch {
+	case drills, p.Force && (p.OfCluster == "" || p.OfCluster == ThisCluster):
+		p.planForce()
+	case p.Force:
+		for _, d := range p.open() {
+			d.plan(newest, "it gets the newest moment of cluster %s", p.OfCluster)
 		}
 	}
-	p.refuseFormerNames(where(p.all, (*series).wasJustPromoted)) // only the final backups may have had the new names
+	if drills {
+		p.planDrill()
+	}
+	for _, d := range p.open() {
+		d.plan(switches, "it becomes the primary if the target has the other site's final backup")
+	}
+	p.addMissingStandbys()
 }
 
-// addMissingStandbys fails the disks that a guest had at the other site, and that have no standby.
-func (p *planner) addMissingStandbys(standbys []*series) {
-	known := map[string]bool{}
-	for _, s := range p.all {
-		known[s.id] = true
+// keepPrimary is for a volume that has its role. It fails if another site may have writes that the volume lacks.
+func (p *planner) keepPrimary(d *disk) {
+	v, listed := d.volume, p.OfPromoted[d.volume.ID]
+	why := v.Protection.Split
+	rivals := where(timeline.Of(listed.Backups).Heads(), func(b *openapi.Backup) bool { return b.VolumeID != v.ID })
+	targets := p.guestTargets(v)
+	switch {
+	case len(rivals) > 0:
+		why = "another site has written it, too (" + timeline.Describe(rivals) + ")"
+	case listed.Err != nil:
+		why = cmp.Or(why, "its target can't tell whether its former primary has gone on: "+listed.Err.Error())
+	case p.Force && v.mayHaveRival() && len(targets) == 0:
+		why = cmp.Or(why, "no policy looks whether its former primary has gone on")
 	}
-	for _, job := range p.Jobs {
-		id, _, _ := strings.Cut(job.Request.Backup, "@")
-		if !job.Request.Standby || known[id] {
+
+	for _, b := range v.Protection.Backups {
+		targets = append(targets, b.Target)
+	}
+	switch isAsked := v.mayHaveRival() || !p.choosesMany(); {
+	case why == "" && p.OfCluster == "":
+	case p.OfCluster != ThisCluster:
+		d.fail(split, "it is a primary already, but %s: to keep its disk, add --force --of-cluster this; for the other "+
+			"site's, first run `graven volume demote %s --discard`", cmp.Or(why, "the request names another site"), v.Name)
+		return
+	case p.Force && len(targets) > 0 && (v.Protection.Split != "" || (isAsked && !v.recorded().TookOver)):
+		d.verdict.Targets = slices.Compact(slices.Sorted(slices.Values(targets)))
+		d.plan(TakesOver, "it keeps its disk, and a backup ends the timelines of the other sites")
+		return
+	}
+	d.decide(openapi.VerdictExists, present, "it is a primary already")
+}
+
+// refuseWrongNames fails a standby whose name belongs to another disk at the other site: the guest would start on the
+// wrong disk. A user who names the volumes has chosen their names.
+func (p *planner) refuseWrongNames() {
+	for _, d := range where(p.all, func(d *disk) bool { return p.choosesMany() && !d.isSkipped() }) {
+		v := p.byName[d.volume.nameOfPrimary()]
+		if v == nil || v == d.volume || v.series() == d.series || v.recorded().Name == "" || v.IsDeleted() {
 			continue
 		}
-		if known[id] = p.byName[job.Volume] != nil; !known[id] && schedule.Choice(p.Of) == schedule.AllVolumes {
-			known[id] = true
-			o := p.add(id, &series{id: id, name: job.Volume})
-			if p.skipUnwanted(o, p.Owns == nil || p.Owns(job.CreatedBy, nil)); o.isOpen() {
-				o.fail(unfinished, stillImported)
-			}
-		}
-	}
-	for _, s := range slices.Concat(standbys, where(p.all, (*series).wasJustPromoted)) {
-		primary := cmp.Or(s.volume.Protection.Primary, &openapi.FollowedPrimary{}) // even if an import is ahead of it
-		for _, id := range slices.Concat(primary.Partners, listOf(primary.BackedUp)) {
-			if known[id] {
-				continue
-			}
-			known[id] = true
-			o := p.add(id, &series{id: id})
-			if p.skipUnwanted(o, len(p.Request.Volumes) == 0); o.isOpen() {
-				o.fail(noStandby, "it belongs to the group of %s, and has no standby: `graven backup restore %s --to "+
-					"NAME --standby` makes one from the target; to do without it, add --except %[2]s", s.name, id)
-			} else if o.verdict.Reason == NotChosen {
-				s.warn("its group also had the disk %s, which has backups, but no standby here: `graven backup "+
-					"restore %[1]s --to NAME --standby` makes one", id)
-			}
-		}
-		for _, id := range listOf(primary.Members) {
-			if !known[id] && s.isOpen() && !slices.Contains(p.Except, id) {
-				s.warn("its group also had the disk %s, which has no standby here", id)
-			}
-		}
-	}
-}
-
-// wasJustPromoted reports whether a chosen primary has made no ordinary backup since its promotion. Until then, a
-// repeated command still asks for the rest of its guest.
-func (s *series) wasJustPromoted() bool {
-	if s.verdict.State != openapi.VerdictExists || s.volume.Protection.Primary == nil {
-		return false
-	}
-	has := &s.volume.Protection
-	return slices.ContainsFunc(has.Backups, func(b openapi.NewestBackup) bool {
-		return b.Snapshot == has.Primary.Snapshot || strings.HasPrefix(b.Snapshot, Promoted)
-	})
-}
-
-// guestsOf returns the standbys that one job must promote. Of two standbys, the one with the newer snapshot knows
-// whether both are still in one group.
-func (p *planner) guestsOf(standbys []*series) (guests [][]*series) {
-	for _, s := range standbys {
-		g := &group{}
-		g.add(s)
-		for _, o := range where(p.membersOf(s), (*series).isOpen) {
-			isNewer := !s.current().rank.Before(o.current().rank)
-			if !p.Apart && (isNewer || slices.Contains(p.membersOf(o), s)) {
-				g.add(o)
-			}
-		}
-	}
-	for _, s := range standbys {
-		if s.group.members[0] == s {
-			guests = append(guests, s.group.members)
-		}
-	}
-	for _, s := range standbys {
-		s.group = nil
-	}
-	return guests
-}
-
-// refuseLockedGuest fails all disks of a guest if one is locked, or has discarded writes: one job promotes them.
-func (p *planner) refuseLockedGuest(guest []*series) {
-	for _, s := range guest {
-		if p.Force && s.volume.Protection.Discard {
-			p.wantThisSite(s, "it has not followed since `demote --discard`, so it has the writes that were to be "+
-				"given up: repeat the command without --force, which imports the other site's newest backup")
-		}
-		p.refuseLocked(s)
-	}
-	if locked := where(guest, (*series).hasFailed); len(locked) > 0 {
-		for _, s := range where(guest, (*series).isOpen) {
-			s.fail(groupBlocked, "it was left alone, because %s of its group has failed", locked[0].name)
-		}
-	}
-}
-
-// planForce rolls no disk of a guest back if one of them may have writes of its own: after a demotion without its
-// final snapshot, or a promotion that was interrupted after its rollbacks.
-func (p *planner) planForce(guests [][]*series) {
-	for _, guest := range guests {
-		written := where(guest, (*series).mayHaveOwnWrites)
-		if len(written) == 0 || guest[0].hasFailed() {
+		holder := p.bySeries[v.series()]
+		if holder.isSkipped() && (p.excepts(holder) || v.recorded().ClusterID != d.volume.recorded().ClusterID) {
 			continue
 		}
-		for _, s := range guest {
-			s.plan(ownWrites, "it keeps its present disk, because %s has been a primary since it last followed",
-				written[0].name)
-			if s.isIgnored = true; len(written) < len(guest) {
-				s.warn("its disk may not fit the other disks of its group, of which only some have followed")
-			}
-			s.points = nil
+		for _, one := range where([]*disk{d, holder}, func(o *disk) bool { return !o.isSkipped() }) {
+			one.fail(NameTaken, "the other site has given the name %s to the disk that is called %s here: rename the "+
+				"volumes, or leave one out with --except", v.Name, d.name)
 		}
 	}
-	for _, s := range p.open() {
-		s.hasMissedGuest = p.hasMissedItsGuest(s)
+}
+
+// planForce rolls no disk of a guest back if one of them may have writes of its own, as after a demotion without its
+// final snapshot.
+func (p *planner) planForce() {
+	for _, d := range where(p.all, func(d *disk) bool { return !d.isIgnored }) {
+		p.addSnapshots(d)
+	}
+	isWritten := map[*guest]bool{}
+	for _, d := range p.open() {
+		isWritten[d.guest] = isWritten[d.guest] || len(d.states) == 0 || d.volume.IsWritten
+	}
+	for _, d := range where(p.open(), func(d *disk) bool { return isWritten[d.guest] }) {
+		d.states, d.isIgnored = nil, true
+		d.plan(newest, "it keeps its present disk, because its guest has been written since it last followed")
 	}
 	p.chooseMoments()
 	p.refuseMoments()
-	for _, s := range p.open() {
-		s.checkSites()
+	for _, d := range p.open() {
+		isRunning := func(o *disk) bool { return !o.volume.Protection.Standby }
+		if i := slices.IndexFunc(d.guest.disks, isRunning); i >= 0 && d.stepsBack() {
+			d.fail(noCommonMoment, "%s of its guest was promoted with an earlier moment: %s", d.guest.disks[i].name,
+				apartRemedy)
+		}
 	}
+	p.failGuests()
 	p.planMoments("snapshot")
 }
 
-// hasMissedItsGuest reports whether a member of a standby's group has been promoted with another moment. A repeated
-// command must not take a disk that its first run has refused. A user who names the volumes takes them alone.
-func (p *planner) hasMissedItsGuest(s *series) bool {
-	if len(p.Request.Volumes) > 0 || s.newest() == nil {
-		return false
-	}
-	return slices.ContainsFunc(p.membersOf(s), func(o *series) bool {
-		primary := o.volume.Protection.Primary
-		if o.volume.Protection.Standby || primary == nil || o.wasPromotedWith(s.newest()) {
-			return false
-		}
-		isEarlier := o.pointOfSnapshot(Snapshot{Name: primary.Snapshot}).time.Before(s.newest().time)
-		return isEarlier || primary.Members == nil || slices.Contains(*primary.Members, s.id) // or else s has left
-	})
-}
-
-// wasPromotedWith reports whether a primary has begun with its own snapshot of a standby's moment. A promotion that
-// has stepped back has not taken the snapshot that the volume has followed last.
-func (s *series) wasPromotedWith(theirs *point) bool {
-	has := &s.volume.Protection
-	name := has.Primary.Snapshot
-	for _, snapshot := range s.volume.Snapshots {
-		if identityOf(snapshot) == has.Followed {
-			name = snapshot.Name
-		}
-	}
-	return shortName(originalName(name)) == shortName(theirs.snapshot) || (theirs.isSwitch && isOfSwitch(name))
-}
-
-// checkSites is for a guest whose standbys follow different sites, because only some of its disks have switched or
-// given way. In a split, both sites take snapshots of the same names, and a standby knows the site only of its newest.
-func (s *series) checkSites() {
-	ours := s.primaryOf()
-	if ours == nil || ours.ClusterID == "" || !s.isOpen() || s.moment.isSwitch {
-		return
-	}
-	for _, o := range s.mates() {
-		if theirs := o.primaryOf(); theirs == nil || theirs.ClusterID == "" || theirs.ClusterID == ours.ClusterID {
+// addMissingStandbys fails the disks that a guest had at the other site, and that have no standby. The guest's other
+// disks go on, since it may run without them. A repeated command still asks for them until the guest's next backup.
+func (p *planner) addMissingStandbys() {
+	for _, d := range slices.Clone(p.all) {
+		has := &d.volume.Protection
+		isJustPromoted := slices.ContainsFunc(has.Backups, func(b openapi.NewestBackup) bool {
+			return b.Snapshot == d.volume.recorded().Snapshot || timeline.IsOfSwitch(b.Snapshot)
+		})
+		if d.isSkipped() || p.Apart || (!has.Standby && !isJustPromoted) {
 			continue
 		}
-		for _, one := range where(s.group.members, (*series).isOpen) {
-			one.fail(noCommonMoment, "%s and %s of its group follow two different sites: %s", s.name, o.name,
-				apartRemedy)
+		for _, series := range where(d.volume.recordedMates(), func(s string) bool { return p.bySeries[s] == nil }) {
+			o := p.add(series, "", nil)
+			if p.skipUnwanted(o, true); o.isOpen() && len(p.jobsOf[series]) > 0 {
+				o.fail(unfinished, stillImported)
+			} else if o.isOpen() {
+				o.fail(NoStandby, "it belongs to the guest of %s, and has no standby: `graven backup restore %s --to "+
+					"NAME --standby` makes one from the target; to do without it, add --except %[2]s", d.name, series)
+			}
 		}
-		return
 	}
 }
-
-func (s *series) mayHaveOwnWrites() bool { return len(s.points) == 0 || s.volume.IsWritten }

@@ -1,7 +1,7 @@
 package recovery
 
 import (
-	"slices"
+	"cmp"
 	"time"
 
 	"github.com/gravenio/graven/internal/volumes/schedule"
@@ -23,22 +23,25 @@ func (e *RequestError) Error() string { return e.Member + " " + e.Rule }
 func Check(r *Request) error {
 	restores, follows := r.Action == openapi.RecoveryRestore, r.Action == openapi.RecoveryFollow
 	promotes, isNamed := r.Action == openapi.RecoveryPromote, len(r.Volumes) > 0
-	choosesMoments := restores || (promotes && r.Force)
-	const onlyRestores, onlyMoments = "is only for a restore", "is only for a restore or a forced promotion"
+	drills := r.Action == openapi.RecoveryDrill
+	const onlyRestores = "is only for a restore"
 
 	for _, c := range []struct {
 		isBroken     bool
 		member, rule string
 	}{
-		{!r.Action.Valid(), "action", "must be restore, follow, promote or demote"},
-		{isNamed && (usesTarget(r) || r.Of != ""), "volumes", "is only for a promotion or a demotion without of"},
+		{!r.Action.Valid(), "action", "must be restore, follow, promote, demote or drill"},
+		{isNamed && (usesTarget(r) || r.Of != ""), "volumes", "is only for a change of roles or a drill, without of"},
 		{!isNamed && !schedule.Choice(r.Of).IsValid(), "of", "must be all, group:NAME or owner:NAME"},
 		{restores && r.Target == "", "target", "is required for a restore"},
-		{(follows || r.Force) && r.Target != "", "target", "is not for the action follow, nor with force"},
+		{(follows || drills) && r.Target != "", "target", "is not for the actions follow and drill"},
 		{r.Target != "" && !schedule.IsName(r.Target), "target", schedule.NameRule},
 		{follows != (r.Policy != ""), "policy", "is required for the action follow, and for no other action"},
 		{!restores && !promotes && r.OfCluster != "", "of_cluster", "is only for a restore or a promotion"},
-		{promotes && r.OfCluster != "" && r.OfCluster != ThisCluster, "of_cluster", "must be this for a promotion"},
+		{promotes && !r.Force && r.OfCluster != "" && r.OfCluster != ThisCluster, "of_cluster", "needs force"},
+		{!restores && r.TakeOver, "take_over", onlyRestores},
+		{r.TakeOver && (r.InPlace || r.Standby), "take_over", "is neither for a restore in place nor for a standby"},
+		{!drills && r.End, "end", "is only for a drill"},
 		{!restores && !r.At.IsZero(), "at", onlyRestores},
 		{!restores && r.NewerThanSeconds != 0, "newer_than_seconds", onlyRestores},
 		{!restores && r.InPlace, "in_place", onlyRestores},
@@ -46,8 +49,9 @@ func Check(r *Request) error {
 		{!restores && r.SkipDamage, "skip_damage", onlyRestores},
 		{!promotes && r.Force, "force", "is only for a promotion"},
 		{r.Action != openapi.RecoveryDemote && r.Discard, "discard", "is only for a demotion"},
-		{!choosesMoments && r.Apart, "apart", onlyMoments},
-		{!choosesMoments && r.MaxStepBackSeconds != 0, "max_step_back_seconds", onlyMoments},
+		{follows && r.Apart, "apart", "is not for the action follow"},
+		{!restores && !r.Force && !drills && r.MaxStepBackSeconds != 0, "max_step_back_seconds",
+			"is only for a restore, a forced promotion or a drill"},
 		{follows && len(r.Except) > 0, "except", "is not for the action follow, which the cluster continues"},
 		{r.InPlace && r.Standby, "standby", "excludes in_place"},
 		{r.SkipDamage && r.Standby, "skip_damage", "is not for a standby, whose disk must equal a backup"},
@@ -75,11 +79,15 @@ func Plan(r *Request, f *Facts) (*openapi.RecoveryPlan, error) {
 	}
 
 	// A mistyped exception would let a restore replace the disk that it should have spared.
+	isKnown := map[string]bool{}
+	for _, d := range p.all {
+		isKnown[d.name], isKnown[d.series], isKnown[cmp.Or(d.volume, &Volume{}).ID] = true, true, true
+		for _, series := range d.newest().Partners {
+			isKnown[series] = true
+		}
+	}
 	for _, name := range r.Except {
-		isKnown := slices.ContainsFunc(p.all, func(s *series) bool {
-			return s.isCalled(name) || (s.volume != nil && s.hasRecordedMember(&series{id: name}))
-		})
-		if !isKnown && p.byName[name] == nil {
+		if name == "" || (!isKnown[name] && p.byName[name] == nil) {
 			return nil, &RequestError{"except", "names no volume or series: " + name}
 		}
 	}

@@ -3,110 +3,214 @@ package recovery
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/gravenio/graven/internal/volumes/imported"
+	"github.com/gravenio/graven/internal/volumes/timeline"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 )
 
-// Nothing in a target tells a drill from a failover, or a rehearsal's copy from a restored volume. And the newest
-// backup may be that of a site which has returned with a stale disk. So a plan never chooses among sites: it fails
-// until the request names one.
+// stored is what a target has of a series.
+type stored struct {
+	// backups also has those that the request does not permit, and past those of the site that counts.
+	backups, past timeline.Series
+	// spec is that of the newest backup of that site.
+	spec openapi.VolumeSpec
+	// isSplit says that the request must choose a site.
+	isSplit bool
+	// unreadable is the newest permitted backup if its manifest is damaged.
+	unreadable *openapi.Backup
+	// origin is the backup from which the cluster's volume has begun, or nil.
+	origin *openapi.Backup
+}
 
-// refuseSites fails the open series whose disks depend on the choice of a site, and the rest of their guests.
-func (p *planner) refuseSites() {
-	isNew := func(s *series) bool { return s.verdict.JobID == "" } // or else an earlier run has chosen
-	for _, s := range where(p.open(), isNew) {
-		if b := s.current().backup; s.isSplit || (p.mayMeanOtherSite(s, b) && !p.namesSiteOf(s, b)) {
-			s.fail(twoSites, "%s: choose a site with --of-cluster; or restore one of these backups with --to, and add "+
-				"--except %s", describeSites(s.contenders, p.At), s.id)
-		} else if s.originDoubt != "" {
-			s.fail(twoSites, "%s", s.originDoubt)
+// site returns the ID of the cluster whose backups count, or "" if they don't tell.
+func (d *disk) site() string {
+	return cmp.Or(d.past.Last(func(b *openapi.Backup) bool { return b.ClusterID != "" }), &openapi.Backup{}).ClusterID
+}
+
+// readTarget adds a disk for each series in the target, and for each series that their moments list in vain.
+func (p *planner) readTarget() (err error) {
+	for i := range p.Backups {
+		b := &p.Backups[i]
+		d := p.bySeries[b.Series]
+		if d == nil {
+			d = p.add(b.Series, "", p.volumeOf(b.Series))
+		}
+		d.backups = append(d.backups, b)
+	}
+	if p.cluster, err = p.chosenCluster(); err != nil {
+		return err
+	}
+	for _, d := range p.all {
+		p.findCopy(d)
+		p.choosePast(d)
+		p.addStates(d)
+	}
+	for _, d := range p.all {
+		for _, at := range d.states {
+			for _, series := range where(at.Partners, func(series string) bool { return p.bySeries[series] == nil }) {
+				v := p.volumeOf(series)
+				p.add(series, cmp.Or(v, &Volume{}).Name, v)
+			}
 		}
 	}
-	for _, s := range where(p.open(), isNew) {
-		split := where(p.membersOf(s), func(o *series) bool { return o.verdict.Reason == twoSites && !p.hasLeft(s, o) })
-		if len(split) > 0 && !p.Apart && !p.makesStandbys() {
-			s.fail(groupBlocked, "it was left alone, because %s of its group has failed", split[0].name)
+	return nil
+}
+
+// chosenCluster returns the whole ID for Request.OfCluster, or "" for any cluster.
+func (p *planner) chosenCluster() (string, error) {
+	prefix := strings.ToLower(p.OfCluster)
+	if prefix == "" || prefix == ThisCluster {
+		return map[string]string{ThisCluster: p.ClusterID}[prefix], nil
+	}
+	last := map[string]time.Time{}
+	for i := range p.Backups {
+		if b := &p.Backups[i]; b.ClusterID != "" && b.TakenAt.After(last[b.ClusterID]) {
+			last[b.ClusterID] = b.TakenAt
 		}
 	}
-}
-
-func (p *planner) mayMeanOtherSite(s *series, b *openapi.Backup) bool {
-	return slices.Contains(s.contenders, b) && s.isContested(b, s.contenders, p.At)
-}
-
-// namesSiteOf reports whether the request's cluster is that of a backup, and of no other writer of its series.
-func (p *planner) namesSiteOf(s *series, b *openapi.Backup) bool {
-	isRival := func(o *openapi.Backup) bool { return o.ClusterID == p.cluster && o.VolumeID != b.VolumeID }
-	return p.cluster != "" && b.ClusterID == p.cluster && !slices.ContainsFunc(s.contenders, isRival)
-}
-
-// doubtOrigin notes that a copy and its origin have different disks. If the request names a site, it only warns.
-func (p *planner) doubtOrigin(s *series, format string, args ...any) {
-	if why := fmt.Sprintf(format, args...); p.cluster != "" {
-		s.warn("%s", why)
-	} else {
-		s.originDoubt = why + ": to confirm that, add --of-cluster " + s.site()
+	var matches, choices []string
+	for _, id := range slices.Sorted(maps.Keys(last)) {
+		if choices = append(choices, id+" (until "+words.Time(last[id])+")"); strings.HasPrefix(id, prefix) {
+			matches = append(matches, id)
+		}
 	}
+	if len(matches) != 1 {
+		return "", &RequestError{"of_cluster", fmt.Sprintf("is %q, and must begin the ID of one cluster that has "+
+			"written to the target: %s", words.Clip(p.OfCluster, 64), cmp.Or(words.List(choices), "none is known"))}
+	}
+	return matches[0], nil
 }
 
-// doubtSuccession is for a series that has lost its name to a later one, which may be of a rehearsal, or of an
-// unrelated cluster.
-func (p *planner) doubtSuccession(s, winner *series) {
-	isHere := winner.volume != nil || winner.copied != nil || slices.Contains(winner.clusters, p.ClusterID)
-	if isHere || p.cluster != "" || p.Action != openapi.RecoveryRestore || len(s.points) == 0 {
+// findCopy looks for a volume with the series' name that was restored from it as a copy. A copy with backups of its own
+// is another series.
+func (p *planner) findCopy(d *disk) {
+	if d.volume != nil {
+		d.origin = d.backups.Followed(d.volume.ID, d.volume.Protection.Followed)
 		return
 	}
+	v := p.byName[d.backups[len(d.backups)-1].Volume]
+	if v == nil || v.IsDeleted() || p.makesStandbys() || p.bySeries[v.series()] != nil {
+		return
+	}
+	for _, s := range where(v.Snapshots, func(s Snapshot) bool { return imported.Is(s.ID) }) {
+		d.origin = cmp.Or(d.origin, d.backups.Last(func(b *openapi.Backup) bool {
+			return b.Identity == s.identity() || s.Name == SalvagedName(b.Snapshot)
+		}))
+	}
+	if d.origin != nil {
+		d.volume = v
+	}
+}
+
+// choosePast finds the site whose backups count: the one that the request names, this one if it has a primary, or the
+// only head. Several heads need no choice at a time before they have parted.
+func (p *planner) choosePast(d *disk) {
+	heads := d.backups.Heads()
+	isPrimary := d.volume != nil && !d.volume.Protection.Standby
+	if p.cluster != "" {
+		heads = where(timeline.Series{d.backups.OfCluster(p.cluster)}, func(b *openapi.Backup) bool { return b != nil })
+	}
+	if isPrimary && (!p.InPlace || p.cluster == "" || p.cluster == p.ClusterID) {
+		d.past = d.backups.Past(cmp.Or(d.ownTop(), d.origin))
+		d.isSplit = !p.InPlace && slices.ContainsFunc(heads, func(head *openapi.Backup) bool {
+			b := p.newestPermitted(d.backups.Past(head))
+			return b != nil && head.VolumeID != d.volume.ID && !slices.Contains(d.past, b)
+		})
+		return
+	}
+
+	if len(heads) == 0 && p.cluster != "" {
+		if d.backups.Last(func(b *openapi.Backup) bool { return b.ClusterID != "" }) != nil {
+			d.isIgnored, d.past = true, d.backups
+			return
+		}
+		heads = d.backups.Heads() // a series without a cluster may be of any
+	}
+	d.past = d.backups.Past(append(heads, d.backups[len(d.backups)-1])[0])
+	d.isSplit = len(heads) == 0 || slices.ContainsFunc(heads[1:], func(head *openapi.Backup) bool {
+		return p.newestPermitted(d.backups.Past(head)) != p.newestPermitted(d.past)
+	})
+}
+
+// ownTop returns the newest backup of the present timeline of the cluster's volume, or nil.
+func (d *disk) ownTop() *openapi.Backup {
+	b := d.backups.Newest(d.volume.ID)
+	if b == nil || (b.Snapshot != "" && b.Followed != d.volume.Protection.Followed && b.Ended) {
+		return nil
+	}
+	return b
+}
+
+// permits is false for a backup that may have writes from after Request.At. A user who names the very time that lists
+// show for a backup means that backup.
+func (p *planner) permits(b *openapi.Backup) bool {
+	return p.At.IsZero() || p.At.Equal(b.TakenAt) || !cmp.Or(b.SnapshotAt, b.TakenAt).After(p.At)
+}
+
+func (p *planner) newestPermitted(past timeline.Series) *openapi.Backup { return past.Last(p.permits) }
+
+// addStates also names the disk: as the cluster does, or else as its newest permitted backup does.
+func (p *planner) addStates(d *disk) {
+	for _, b := range slices.Concat(d.backups, d.past) {
+		if d.name = cmp.Or(b.Volume, d.name); b.Spec != nil {
+			d.spec, d.policies = *b.Spec, listOf(b.Policies)
+		}
+	}
+	permitted := where(d.past, p.permits)
+	for i, point := range timeline.Series(permitted).Points() {
+		b := permitted[i]
+		if d.name, d.unreadable = cmp.Or(b.Volume, d.name), b; b.Snapshot != "" {
+			d.unreadable = nil
+			d.states = append(d.states, state{point, b.Snapshot, b.ClusterID, b.TakenAt, b, listOf(b.BackedUp)})
+		}
+	}
+	if d.volume != nil {
+		d.name = d.volume.Name
+	}
+	if d.isIgnored {
+		d.skip(otherCluster, "it belongs to cluster %s", d.site())
+	}
+}
+
+// isGivenUp reports whether a disk was added on a timeline that the rest of its guest has left.
+func (p *planner) isGivenUp(d *disk) bool {
+	last := d.newest().backup
+	return last != nil && d.volume == nil && len(d.backups.Tops()) == 1 && (d.at < 0 || d.isSplit) &&
+		slices.ContainsFunc(p.disksOf(d.newest().Partners), func(o *disk) bool {
+			return !o.isSplit && o.site() != last.ClusterID && o.backups.OfCluster(last.ClusterID) != nil &&
+				o.at >= 0 && !slices.Contains(o.current().Partners, d.series)
+		})
+}
+
+func (p *planner) refuseSplit(d *disk) {
 	switch {
-	case s.isOfOtherCluster(winner) && s.originOf(winner) != nil:
-		winner.originDoubt = fmt.Sprintf("it is a restored copy of another cluster's volume, and may be that of a "+
-			"rehearsal: for the copy, add --of-cluster %s; for its origin, add --of-cluster %s",
-			winner.site(), s.site())
-	case len(s.clusters) == 0:
-		winner.originDoubt = fmt.Sprintf("several volumes have had that name, perhaps in two clusters (%s): leave one "+
-			"series out with --except", describe([]*series{s, winner}))
+	case !d.isSplit, d.verdict.JobID != "", d.volume != nil && d.volume.Protection.Standby:
+	case d.isRestored():
+		d.fail(split, "the cluster has it, but the target has writes that it lacks (%s): to keep its disk, add "+
+			"--of-cluster this, or the --at of its restore; to replace its disk, add --in-place, --at and --of-cluster",
+			timeline.Describe(where(d.backups.Heads(), func(b *openapi.Backup) bool { return b.VolumeID != d.volume.ID })))
+	default:
+		d.fail(split, "%s: choose a site with --of-cluster", d.backups.DescribeSplit())
 	}
 }
 
-// site returns a value of Request.OfCluster that chooses the series.
-func (s *series) site() string {
-	if len(s.clusters) == 0 {
-		return ThisCluster
-	}
-	return words.Clip(s.clusters[0], 8)
+// isRestored reports whether a restore has found the disk as a primary of the cluster, and does not replace it.
+func (d *disk) isRestored() bool {
+	return d.volume != nil && !d.volume.Protection.Standby && len(d.backups) > 0 && !d.verdict.InPlace
 }
 
-// isContested reports whether a user who restores to a time, which may be zero, may have meant another site's backup
-// than b. The past of the cluster's own primary is not in doubt.
-func (s *series) isContested(b *openapi.Backup, states []*openapi.Backup, at time.Time) bool {
-	if s.volume != nil && !s.volume.Protection.Standby {
-		return false
+// planTimeline has a new volume continue its series. It takes the place of the other writers if the request says so, or
+// if they are all of this cluster, which has deleted them.
+func (p *planner) planTimeline(d *disk) {
+	isForeign := func(b *openapi.Backup) bool { return b.ClusterID != p.ClusterID }
+	heads := d.backups.Heads()
+	if d.verdict.KeepSeries = true; p.TakeOver || (len(heads) > 0 && !slices.ContainsFunc(heads, isForeign)) {
+		d.verdict.EndsUntil = d.backups[len(d.backups)-1].Number
 	}
-	// The other site may be lost, and the backups of b's site from before the split may have expired.
-	hasNotGivenWay := func(o *openapi.Backup) bool {
-		if o.VolumeID == b.VolumeID || isAfter(o, at) {
-			return false
-		}
-		end := s.endOfTerm(slices.Index(s.backups, o))
-		return !s.backups[end].Final && !s.backups[end].Discarded && !s.hasHandedOver(end) && !o.PromotedAt.IsZero()
-	}
-	other := s.forcedFrom(b)
-	return s.ranBeside(b, states) || isSplit(states[:slices.Index(states, b)+1]) ||
-		(other != nil && slices.Contains(states, other)) || slices.ContainsFunc(states, hasNotGivenWay)
-}
-
-// describeSites names each writer's newest state up to a time, which may be zero.
-func describeSites(states []*openapi.Backup, at time.Time) string {
-	var writers, texts []string
-	for _, b := range slices.Backward(states) {
-		if !isAfter(b, at) && !slices.Contains(writers, b.VolumeID) {
-			writers = append(writers, b.VolumeID)
-			texts = append(texts, fmt.Sprintf("%s@%s of cluster %.8s, until %s", b.Series, b.BackupID,
-				cmp.Or(b.ClusterID, "unknown"), words.Time(b.TakenAt)))
-		}
-	}
-	return "several sites have written it (" + strings.Join(texts, "; ") + ")"
 }

@@ -2,10 +2,8 @@ package recovery
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/gravenio/graven/internal/volumes/jobkind"
 	"github.com/gravenio/graven/internal/volumes/schedule"
@@ -18,9 +16,8 @@ const (
 	newest      = "newest"
 	GroupMoment = "group-moment"
 	leftGroup   = "left-group"
-	continues   = "continues"
-	ownWrites   = "own-writes"
 	switches    = "switches"
+	TakesOver   = "takes-over"
 
 	// Volumes that exist, whole or damaged.
 	present = "present"
@@ -29,109 +26,153 @@ const (
 	NotChosen    = "not-chosen"
 	excepted     = "excepted"
 	tooOld       = "too-old"
-	deletedClaim = "deleted-claim"
-	deletedDisk  = "deleted-disk"
-	deletedHere  = "deleted-here"
+	closed       = "closed"
 	otherCluster = "other-cluster"
 	namesake     = "namesake"
-	spare        = "spare"
 
 	// Failed volumes. A volume that nothing backs up is skipped with noBackup.
 	noBackup       = "no-backup"
-	noStandby      = "no-standby"
+	NoStandby      = "no-standby"
 	noSplit        = "no-split"
 	noTarget       = "no-target"
-	missedSwitch   = "missed-switch"
 	tooYoung       = "too-young"
 	damagedBackup  = "damaged-backup"
 	noCommonMoment = "no-common-moment"
 	largeStep      = "large-step-back"
-	otherMoment    = "other-moment"
 	ambiguous      = "ambiguous"
-	twoSites       = "two-sites"
+	split          = "split"
 	NameTaken      = "name-taken"
 	inUse          = "in-use"
 	isStandby      = "standby"
 	unfinished     = "unfinished"
-	groupBlocked   = "group-blocked"
 )
 
-// OnlyPlansRefuse reports whether a change of roles has failed for a reason that the volume's job may not see.
-func OnlyPlansRefuse(v *openapi.Verdict) bool {
-	return v.State == openapi.VerdictFailed && slices.Contains([]string{missedSwitch, spare, ambiguous}, v.Reason)
-}
-
-// planner has the state of one plan. Each step looks only at the series that are still open, and gives its verdict to
+// planner has the state of one plan. Each step looks only at the disks that are still open, and gives its verdict to
 // those that it takes out. So no step can drop a volume.
 type planner struct {
 	*Request
 	*Facts
-	all    []*series
-	byKey  map[string]*series // by what points call their members
-	byName map[string]*Volume
-	// byGroup and bySeries have no deleted volumes, and byGroup has no spares.
-	byGroup, bySeries map[string][]*Volume
+	all []*disk
+	// bySeries has the disk that stands for a series in other disks' moments.
+	bySeries map[string]*disk
+	byName   map[string]*Volume
+	// byGroup and volumesOf, which is by series, have no deleted volumes.
+	byGroup, volumesOf map[string][]*Volume
+	jobsOf             map[string][]*openapi.Job // by the names of volumes, and by the series that they restore
+	isExcepted         map[string]bool
 	// cluster is the whole ID for Request.OfCluster, or "".
 	cluster string
-	// isShared says that several clusters are known to have written to the target.
-	isShared bool
+	// fits reports whether two disks have got one moment.
+	fits func(d, o *disk) bool
 	// created has the policies that the cluster lacks.
 	created []openapi.Policy
 }
 
 func newPlanner(r *Request, f *Facts) *planner {
-	p := &planner{Request: r, Facts: f, byKey: map[string]*series{}, byName: map[string]*Volume{}}
-	p.byGroup, p.bySeries = map[string][]*Volume{}, map[string][]*Volume{}
+	p := &planner{
+		Request: r, Facts: f, bySeries: map[string]*disk{}, byName: map[string]*Volume{},
+		byGroup: map[string][]*Volume{}, volumesOf: map[string][]*Volume{}, jobsOf: map[string][]*openapi.Job{},
+		isExcepted: map[string]bool{},
+	}
 	for i := range f.Volumes {
 		v := &f.Volumes[i]
 		if p.byName[v.Name] = v; !v.IsDeleted() {
-			p.bySeries[v.series()] = append(p.bySeries[v.series()], v)
-		}
-	}
-	for i := range f.Volumes {
-		if v := &f.Volumes[i]; !v.IsDeleted() && p.realOf(v) == nil {
+			p.volumesOf[v.series()] = append(p.volumesOf[v.series()], v)
 			p.byGroup[v.Protection.Together] = append(p.byGroup[v.Protection.Together], v)
 		}
+	}
+	for i := range f.Jobs {
+		job := &f.Jobs[i]
+		for _, key := range slices.Compact(append([]string{job.Volume, seriesOfJob(job)}, job.Request.Volumes...)) {
+			p.jobsOf[key] = append(p.jobsOf[key], job)
+		}
+	}
+	delete(p.jobsOf, "")
+	for _, name := range r.Except {
+		p.isExcepted[name] = true
 	}
 	return p
 }
 
-func (p *planner) add(key string, s *series) *series {
-	s.key = key
-	p.all, p.byKey[key] = append(p.all, s), s
-	return s
+func seriesOfJob(job *openapi.Job) string {
+	series, _, _ := strings.Cut(job.Request.Backup, "@")
+	return series
 }
 
-// open returns the series without a verdict.
-func (p *planner) open() []*series { return where(p.all, (*series).isOpen) }
-
-func where(all []*series, wanted func(*series) bool) []*series {
-	return slices.DeleteFunc(slices.Clone(all), func(s *series) bool { return !wanted(s) })
+// add adds a disk with a guest of its own.
+func (p *planner) add(series, name string, v *Volume) *disk {
+	d := &disk{series: series, name: name, volume: v, at: -1}
+	d.guest = &guest{id: series, disks: []*disk{d}}
+	p.all, p.bySeries[series] = append(p.all, d), cmp.Or(p.bySeries[series], d)
+	return d
 }
 
-// skipUnwanted takes out a series that the request does not ask for.
-func (p *planner) skipUnwanted(s *series, isChosen bool) {
+// open returns the disks without a verdict.
+func (p *planner) open() []*disk { return where(p.all, (*disk).isOpen) }
+
+// volumeOf returns the cluster's volume of a series, or nil. Of several, that is a primary, then one with a policy that
+// follows a target, then one with its primary's name.
+func (p *planner) volumeOf(series string) *Volume {
+	rank := func(v *Volume) string {
+		flag := map[bool]string{true: "0", false: "1"}
+		return flag[!v.Protection.Standby] + flag[len(p.policyTargets(v)) > 0] + flag[v.nameOfPrimary() == v.Name] + v.Name
+	}
+	if all := p.volumesOf[series]; len(all) > 0 {
+		return slices.MinFunc(all, func(a, b *Volume) int { return cmp.Compare(rank(a), rank(b)) })
+	}
+	return nil
+}
+
+// guestOfToday returns the volumes in the group of a volume, also through third ones.
+func (p *planner) guestOfToday(v *Volume) []*Volume {
+	guest := []*Volume{v}
+	for i := 0; i < len(guest) && v.Protection.Together != ""; i++ {
+		for _, o := range p.byGroup[v.Protection.Together] {
+			if guest[i].sharesParty(o) && !slices.Contains(guest, o) {
+				guest = append(guest, o)
+			}
+		}
+	}
+	return guest
+}
+
+func (p *planner) excepts(d *disk) bool {
+	return p.isExcepted[d.name] || p.isExcepted[d.series] || (d.volume != nil && p.isExcepted[d.volume.ID])
+}
+
+// skipUnwanted takes out a disk that the request does not ask for.
+func (p *planner) skipUnwanted(d *disk, isChosen bool) {
 	switch {
-	case slices.ContainsFunc(p.Except, s.isCalled):
-		s.skip(excepted, "it is named as an exception")
-		s.isIgnored = true
+	case p.excepts(d):
+		d.skip(excepted, "it is named as an exception")
 	case !isChosen:
-		s.skip(NotChosen, "it is not among the chosen volumes")
-	case strings.HasPrefix(s.name, schedule.DeletedClaimPrefix):
-		s.skip(deletedClaim, "it only keeps the snapshots of a deleted claim")
-	case p.makesStandbys() && len(s.backups) > 0 && IsDeletedDisk(s.name, s.backups[len(s.backups)-1].VolumeID):
-		s.skip(deletedDisk, "it was being deleted when its newest backup began")
+		d.skip(NotChosen, "it is not among the chosen volumes")
 	}
 }
 
-// refuseLocked fails a volume that a user's job has locked. Commands wait for the jobs of policies, and a forced
-// promotion cancels a standby's update.
-func (p *planner) refuseLocked(s *series) {
-	for i := range p.Jobs {
-		job := &p.Jobs[i]
+// refuseBusy fails a volume that no job can lock. Commands wait for the jobs of policies, and a forced promotion
+// cancels a standby's update.
+func (p *planner) refuseBusy(d *disk) {
+	if why := d.volume.whyInUse(); why != "" && !d.volume.Protection.Standby {
+		d.fail(inUse, "%s", why)
+	}
+	for _, job := range p.jobsOf[d.name] {
 		givesWay := job.Policy != nil || (p.Force && job.Kind == openapi.JobFollow)
-		if job.Volume == s.name && jobkind.Of(job.Kind).Exclusive && !givesWay {
-			s.fail(inUse, "job %s (%s) has it: wait for that job, or cancel it", job.JobID, job.Kind)
+		if jobkind.Of(job.Kind).Exclusive && !givesWay {
+			d.fail(inUse, "job %s (%s) has it: wait for that job, or cancel it", job.JobID, job.Kind)
+		}
+	}
+}
+
+// failGuests leaves all disks of a guest alone if one has failed.
+func (p *planner) failGuests() {
+	causes := map[*guest]*disk{}
+	for _, d := range where(p.all, (*disk).hasFailed) {
+		causes[d.guest] = cmp.Or(causes[d.guest], d)
+	}
+	for _, d := range p.open() {
+		if cause := causes[d.guest]; cause != nil && d.verdict.JobID == "" {
+			d.fail(cause.verdict.Reason, "it was left alone, because %s of its guest has failed", cause.label())
 		}
 	}
 }
@@ -148,72 +189,33 @@ func (p *planner) choosesVolume(v *Volume, formerGroups ...string) bool {
 	return isChosen && (p.Owns == nil || p.Owns(v.Owner, v.Groups))
 }
 
-func (s *series) isOpen() bool { return s.verdict.State == "" }
-
-func (s *series) isPlanned() bool { return s.verdict.State == openapi.VerdictPlanned }
-
-func (s *series) isSkipped() bool { return s.verdict.State == openapi.VerdictSkipped }
-
-func (s *series) hasFailed() bool { return s.verdict.State == openapi.VerdictFailed }
-
-func (s *series) decide(state openapi.VerdictState, reason, format string, args ...any) {
-	s.verdict.State, s.verdict.Reason, s.verdict.Detail = state, reason, fmt.Sprintf(format, args...)
-}
-
-func (s *series) plan(reason, format string, args ...any) {
-	s.decide(openapi.VerdictPlanned, reason, format, args...)
-}
-
-func (s *series) skip(reason, format string, args ...any) {
-	s.decide(openapi.VerdictSkipped, reason, format, args...)
-}
-
-func (s *series) fail(reason, format string, args ...any) {
-	s.decide(openapi.VerdictFailed, reason, format, args...)
-}
-
-func (s *series) warn(format string, args ...any) {
-	s.verdict.Warnings = append(s.verdict.Warnings, fmt.Sprintf(format, args...))
+// refuseSeveralGuests fails a choice by a group's name if several tenants have a guest of that name. The user can have
+// meant only one of them, and the others would lose their disks or their roles.
+func (p *planner) refuseSeveralGuests() {
+	chosen := where(p.open(), func(d *disk) bool { return d.volume != nil })
+	if len(chosen) == 0 || p.SeveralOwners || !schedule.Choice(p.Of).IsOfGroup() {
+		return
+	}
+	first := chosen[0]
+	i := slices.IndexFunc(chosen, func(o *disk) bool {
+		return o.guest != first.guest && !slices.Contains(p.guestOfToday(first.volume), o.volume) &&
+			!o.volume.sharesParty(first.volume)
+	})
+	for _, d := range chosen {
+		if i >= 0 {
+			d.fail(ambiguous, "%s and %s are in different owners' groups of that name: leave the other guests out "+
+				"with --except, or choose with --of-owner", first.name, chosen[i].name)
+		}
+	}
 }
 
 func (p *planner) result() *openapi.RecoveryPlan {
 	plan := &openapi.RecoveryPlan{Items: make([]openapi.Verdict, len(p.all)), Policies: p.created}
-	for i, s := range p.all {
-		plan.Items[i] = s.result()
+	for i, d := range p.all {
+		plan.Items[i] = d.result()
 	}
 	slices.SortStableFunc(plan.Items, func(a, b openapi.Verdict) int {
 		return cmp.Or(cmp.Compare(a.Volume, b.Volume), cmp.Compare(a.Series, b.Series))
 	})
 	return plan
-}
-
-// result also names the moment of a volume that is left out, which helps to choose among namesakes.
-func (s *series) result() openapi.Verdict {
-	v := s.verdict
-	v.Volume, v.Series = cmp.Or(s.name, s.id), s.id
-	if v.State != openapi.VerdictPlanned {
-		v.InPlace, v.JobID, v.Policies, v.Together = false, "", nil, ""
-	}
-	if v.State != openapi.VerdictPlanned && v.State != openapi.VerdictExists {
-		v.Warnings = nil
-	}
-	if s.group != nil {
-		v.Group = s.group.members[0].key
-	}
-
-	at := s.moment
-	if at == nil {
-		return v
-	}
-	v.Snapshot, v.TakenAt = cmp.Or(at.local, at.snapshot), &at.time
-	v.StepBackSeconds = int64(s.stepBack() / time.Second)
-	if at.backup != nil {
-		b := *at.backup
-		b.Spec, b.Policies, b.Partners, b.Members, b.BackedUp = nil, nil, nil, nil, nil
-		if s.isPlanned() {
-			b.Spec = &s.spec
-		}
-		v.Backup = &b
-	}
-	return v
 }

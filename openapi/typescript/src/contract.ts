@@ -1808,7 +1808,7 @@ export interface paths {
          * Plan a restore, or a switch of sites
          * @description The plan gives each volume a verdict with its reason, and each group one moment. It changes nothing: post the
          *     [jobs](#operation/createJob) for the verdicts with the state `planned`. The commands `graven backup restore`,
-         *     `graven backup follow`, `graven volume promote` and `graven volume demote` follow the same plan.
+         *     `graven backup follow`, and `graven volume promote`, `demote` and `drill` follow the same plan.
          */
         get: operations["planRecovery"];
         put?: never;
@@ -3316,6 +3316,17 @@ export interface components {
             backup?: string;
             /** @description The new volume is a standby that can follow later backups. */
             standby?: boolean;
+            /** @description The new volume is no copy, but continues the backup's volume, and writes to its series. */
+            keep_series?: boolean;
+            /**
+             * Format: int64
+             * @description With `keep_series`, the new volume takes the place of the writers of the backups up to this `number`.
+             */
+            ends_until?: number;
+            /** @description The backup ends the timelines of all other sites in the target. */
+            take_over?: boolean;
+            /** @description With `force`, the job does not try the targets. */
+            as_is?: boolean;
             /** @description Restore what is intact of a damaged backup. The job is done even then, and its result has `lost`. */
             skip_damage?: boolean;
             /** @description The options that a restored volume does not inherit, by the names of their flags, such as `policy`. */
@@ -3331,10 +3342,7 @@ export interface components {
              * @description As for [a plan](#operation/planRecovery). A forced promotion fails if it needs a larger step.
              */
             max_step_back_seconds?: number;
-            /**
-             * @description `this` confirms the disks of this site. Without it, a promotion fails for a volume that may have the disk of a drill: a primary that
-             *     was promoted by force before, or a standby that has not followed since it has discarded its writes.
-             */
+            /** @description With `force`, the site whose disks the volumes get, as in the [plan](#operation/planRecovery). */
             of_cluster?: string;
             /** @description The caller claims the job at once, so agents and gateways leave the job alone for 10 seconds. */
             by_caller?: boolean;
@@ -3459,6 +3467,17 @@ export interface components {
             backup?: string;
             /** @description The new volume is a standby that can follow later backups. */
             standby?: boolean;
+            /** @description The new volume is no copy, but continues the backup's volume, and writes to its series. */
+            keep_series?: boolean;
+            /**
+             * Format: int64
+             * @description With `keep_series`, the new volume takes the place of the writers of the backups up to this `number`.
+             */
+            ends_until?: number;
+            /** @description The backup ends the timelines of all other sites in the target. */
+            take_over?: boolean;
+            /** @description With `force`, the job does not try the targets. */
+            as_is?: boolean;
             /** @description Restore what is intact of a damaged backup. The job is done even then, and its result has `lost`. */
             skip_damage?: boolean;
             /** @description The options that a restored volume does not inherit, by the names of their flags, such as `policy`. */
@@ -3474,10 +3493,7 @@ export interface components {
              * @description As for [a plan](#operation/planRecovery). A forced promotion fails if it needs a larger step.
              */
             max_step_back_seconds?: number;
-            /**
-             * @description `this` confirms the disks of this site. Without it, a promotion fails for a volume that may have the disk of a drill: a primary that
-             *     was promoted by force before, or a standby that has not followed since it has discarded its writes.
-             */
+            /** @description With `force`, the site whose disks the volumes get, as in the [plan](#operation/planRecovery). */
             of_cluster?: string;
             /** @description The caller claims the job at once, so agents and gateways leave the job alone for 10 seconds. */
             by_caller?: boolean;
@@ -6703,7 +6719,25 @@ export interface components {
             promoted_at?: string;
             /** @description It had then followed the final backup of another volume. */
             handed_over?: boolean;
-            /** @description Its volume has given its writes up, by a demotion with or after this backup. */
+            /** @description It has taken the place of the volume that it had followed, by a switch or a failover. */
+            took_over?: boolean;
+            /** @description The `volume_id` of the backup that its volume had followed last. */
+            source_id?: string;
+            /**
+             * Format: int64
+             * @description It orders the backups of the series in this target.
+             */
+            number?: number;
+            /** @description The same text for the backups of a guest's disks that fit together; absent before 0.13.0. */
+            moment?: string;
+            /** @description Another site has taken over from this backup or a later one of its volume, or these were given up. */
+            ended?: boolean;
+            /**
+             * Format: int64
+             * @description The `number` up to which its volume has given way with `discard`, if that includes this backup.
+             */
+            discard_number?: number;
+            /** @description Its volume has given its writes up, and no other site has them. */
             discarded?: boolean;
             /** @description The volume's group at the time. */
             together?: string;
@@ -6821,16 +6855,17 @@ export interface components {
             /** @description The series of the group's other volumes. Only `GET …/protection` has it. */
             members?: string[];
             /**
-             * @description The moments that the other standbys of a standby's group are importing, or have imported last, if they are
-             *     ahead of it. A policy skips none of them, so that the group gets common moments. Only `GET …/protection`
-             *     has it.
+             * @description The series of the guest's other disks, by the IDs of their volumes. They are backed up with this volume. Only
+             *     `GET …/protection` has it.
              */
-            frontiers?: string[];
+            guest?: {
+                [key: string]: string;
+            };
             /** @description By target, those members that have a backup there, unless they have got only policies without a target, or `none`, and this volume has not. Only `GET …/protection` has it. */
             members_in?: {
                 [key: string]: string[];
             };
-            /** @description By policy, the series of the group's other volumes that have the policy. Only `GET …/protection` has it. */
+            /** @description By policy, the series of the other volumes that the policy takes with this one. Only `GET …/protection` has it. */
             partners?: {
                 [key: string]: string[];
             };
@@ -6852,13 +6887,17 @@ export interface components {
             followed?: string;
             /** @description The primary's group at its promotion; absent if that is unknown. */
             promoted_in?: string;
-            /** @description The other series that have a backup of the snapshot from which the primary was restored. */
-            restored_from?: string[];
+            /** @description As in `Backup`. */
+            moment?: string;
             /**
-             * Format: date-time
-             * @description When the primary's first known backup was written.
+             * Format: int64
+             * @description As in `Backup`.
              */
-            first_backup_at?: string;
+            number?: number;
+            /** @description The target in which the backup has that number. */
+            target?: string;
+            /** @description The volume has since become the primary in place of that backup's writer. */
+            took_over?: boolean;
             /** @description The primary's former group, as long as the standby has yet to leave it. */
             moved_from?: string;
             /** @description As in `Backup`; absent if the backup does not tell. */
@@ -6875,7 +6914,7 @@ export interface components {
          * @description The command that a plan is for.
          * @enum {string}
          */
-        RecoveryAction: "restore" | "follow" | "promote" | "demote";
+        RecoveryAction: "restore" | "follow" | "promote" | "demote" | "drill";
         RecoveryPlan: {
             /** @description A verdict on each volume of the target, or on each of the cluster's volumes; sorted by name. */
             items: components["schemas"]["Verdict"][];
@@ -6926,6 +6965,17 @@ export interface components {
             policies?: components["schemas"]["PolicyName"][];
             /** @description For `follow`, the group of the new standby. */
             together?: string;
+            /** @description For `restore`, as in `JobRequest`. */
+            keep_series?: boolean;
+            /**
+             * Format: int64
+             * @description For `restore`, as in `JobRequest`.
+             */
+            ends_until?: number;
+            /** @description For `drill`, the standby whose `snapshot` the volume clones. */
+            from?: string;
+            /** @description For the reason `takes-over`, the targets that need a job `backup` with `take_over`. */
+            targets?: string[];
             /** @description The new volume must get no group, since it has left one that is full. */
             without_group?: boolean;
         };
@@ -6999,7 +7049,7 @@ export interface components {
             primary?: components["schemas"]["FollowedPrimary"];
             /**
              * Format: date-time
-             * @description The `taken_at` of the backup that a standby begins to import; see `frontiers`.
+             * @description It has no effect.
              */
             importing?: string;
             retention_error?: string;
@@ -12051,7 +12101,7 @@ export interface operations {
                  *     fail with `ambiguous`.
                  */
                 several_owners?: boolean;
-                /** @description For `promote` and `demote`, in place of `of`, the names of the volumes of one guest. */
+                /** @description For `promote`, `demote` and `drill`, in place of `of`, names of volumes. Each stands for its guest. */
                 volumes?: string[];
                 /** @description Volumes to leave out, by their names or series. They hold no group back. */
                 except?: string[];
@@ -12060,10 +12110,14 @@ export interface operations {
                 /** @description For `follow`, the policy of the standbys, which names the target. */
                 policy?: string;
                 /**
-                 * @description For `restore`, only the backups of the cluster whose ID begins like this, or of `this` cluster. For `promote`, `this` keeps the disks
-                 *     that were promoted by force before. A volume that several sites may have written fails without it.
+                 * @description For `restore` and `promote`, the site whose writes count: the cluster whose ID begins like this, or `this`
+                 *     cluster. A guest that several sites have written fails without it.
                  */
                 of_cluster?: string;
+                /** @description For `restore`, the former site is lost, and the restored guests take its place. */
+                take_over?: boolean;
+                /** @description For `drill`, the drill's clones are deleted. */
+                end?: boolean;
                 /** @description For `restore`, no backup after this time. */
                 at?: string;
                 /** @description For `restore`, only the volumes with a backup in so many seconds before `at`, or before now. */

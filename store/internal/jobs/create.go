@@ -11,6 +11,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	caller "github.com/gravenio/graven/internal/auth/identity"
+	"github.com/gravenio/graven/internal/volumes/imported"
 	"github.com/gravenio/graven/internal/volumes/jobkind"
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/records"
@@ -44,6 +45,8 @@ type CreateJobRequest struct {
 	NeedsTaker bool
 	// Yields has a later job cancel this job, instead of being refused because of it.
 	Yields bool
+	// OfGuest keeps the job from owners that lack the kind jobkind.Guest.
+	OfGuest bool
 	// Request is passed to the job's owners.
 	Request json.RawMessage
 	// IfMatch is the ModRevision that the first volume must have, or 0.
@@ -179,7 +182,7 @@ func (c *jobCreation) begin(ctx context.Context, at txn.Point, restored bool) er
 		Creator:    schema.JobCreator{Name: p.Name, Groups: p.Groups, Admin: p.Is(caller.RoleAdmin)},
 		Generation: ident.Generation, DeadlineSeconds: etcd.WholeSeconds(r.Deadline), CreatedAt: time.Now().UTC(),
 	}
-	c.rec.Policy, c.rec.Yields = r.Policy, r.Yields
+	c.rec.Policy, c.rec.Yields, c.rec.OfGuest = r.Policy, r.Yields, r.OfGuest
 	if err := c.addTarget(); err != nil || !c.kind.Exclusive {
 		return err
 	}
@@ -279,6 +282,10 @@ func (c *jobCreation) addVolumes(ctx context.Context) error {
 	for i, v := range volumes {
 		if err := c.admit(ctx, v, &c.rec.Volumes[i]); err != nil {
 			return err
+		}
+		if to := &c.rec.Volumes[i]; r.Kind == "snapshot" {
+			id := imported.InMoment(uuid.MustParse(to.SnapshotID), uuid.MustParse(c.rec.Volumes[0].SnapshotID))
+			to.SnapshotID = uuid.UUID(id).String()
 		}
 	}
 	return nil

@@ -43,6 +43,8 @@ func claimedAs(rec *schema.JobRecord) string {
 		return imported.CleanupKind
 	case needsUndo(rec):
 		return jobkind.Undo
+	case rec.OfGuest:
+		return jobkind.Guest
 	}
 	return rec.Kind
 }

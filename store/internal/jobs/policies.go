@@ -81,6 +81,11 @@ func (t *Table) HasRoomFor(kind, target string) bool {
 	return t.ofPolicies.others < maxPolicyOthers
 }
 
+// FollowsGuests reports whether an agent with a target can update all standbys of a guest in one job.
+func (t *Table) FollowsGuests(target string) bool {
+	return t.hasAgent(jobkind.Guest, []string{targetScheme + target})
+}
+
 // IsBusy reports whether a new job of a kind would have to wait in a queue, or be refused.
 func (t *Table) IsBusy(queueID, kind string) bool {
 	rules := jobkind.Of(kind)

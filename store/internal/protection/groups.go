@@ -2,8 +2,60 @@ package protection
 
 import (
 	"cmp"
+	"maps"
 	"slices"
+	"time"
+
+	"github.com/gravenio/graven/store/internal/view"
 )
+
+// guests returns all volumes on which policies work, and their groups. A guest is backed up as a whole, so each disk has
+// the policies with a target that the other disks in its role have, unless it is exempt.
+func (t *Table) guests() (all []volume, groups map[string][]volume) {
+	groups = t.groups()
+	merged := map[string]volume{}
+	for v := range t.all {
+		if v.Together != "" {
+			v = t.withGuest(v, groups[v.group()])
+		}
+		all, merged[v.id] = append(all, v), v
+	}
+	for _, group := range groups {
+		for i := range group {
+			group[i] = merged[group[i].id]
+		}
+	}
+	return all, groups
+}
+
+func (t *Table) withGuest(v volume, group []volume) volume {
+	if t.isExempt(v) {
+		return v
+	}
+	rec := *v.ProtectionRecord
+	rec.Policies = map[string]time.Time{}
+	for _, o := range t.mates(v, group) {
+		v.lead = min(v.lead, o.id)
+		for _, p := range t.policiesOf(o) {
+			if p.Backup != "" {
+				rec.Policies[p.Name] = view.Latest(view.Latest(rec.Policies[p.Name], o.Policies[p.Name]), v.Rec.CreatedAt)
+			}
+		}
+	}
+	if len(rec.Policies) > 0 {
+		maps.Copy(rec.Policies, v.Policies)
+		v.ProtectionRecord = &rec
+	}
+	return v
+}
+
+// mates returns the other disks of a guest that are backed up with a volume, or follow with it. The exempt disks are
+// backed up only by hand, and so with each other.
+func (t *Table) mates(v volume, group []volume) []volume {
+	return slices.DeleteFunc(slices.Clone(group), func(o volume) bool {
+		return o.series() == v.series() || o.Rec.Standby != v.Rec.Standby || t.isExempt(o) != t.isExempt(v)
+	})
+}
 
 // The volumes of a group get their snapshots at one moment, but back them up at their own speeds. If each took its
 // newest snapshot, slow members would skip different moments, and no moment would be in the backups of all.
@@ -12,10 +64,10 @@ import (
 // another one without a backup of that moment. So all members have the moment of the slowest, and none waits. The
 // snapshots of all frontiers stay in all members, and the owners of backup jobs keep the common moment.
 
-// partners returns the other primaries of a group that have a policy.
+// partners returns the other disks of a group that have a policy, and the volume's role.
 func (v volume) partners(group []volume, policy string) []volume {
 	return slices.DeleteFunc(slices.Clone(group), func(o volume) bool {
-		return o.id == v.id || o.Rec.Standby || o.Policies[policy].IsZero()
+		return o.series() == v.series() || o.Rec.Standby != v.Rec.Standby || o.Policies[policy].IsZero()
 	})
 }
 
@@ -78,20 +130,32 @@ func (t *Table) isExempt(v volume) bool {
 	return (v.NoDefault || len(v.Policies) > 0) && !hasTarget
 }
 
-// Partners returns, by policy, the sorted series of the volumes that are taken at one moment with a volume.
-func (v *View) Partners(volumeID string) map[string][]string {
+// Partners returns, by policy, the sorted series of the volumes that are taken at one moment with a volume. guest has
+// the series of all volumes that are backed up with it, by their IDs.
+func (v *View) Partners(volumeID string) (byPolicy map[string][]string, guest map[string]string) {
 	v.RLock()
 	defer v.RUnlock()
 	one, ok := v.t.volume(volumeID)
 	if !ok || one.Together == "" {
-		return nil
+		return nil, nil
 	}
-	group, all := v.t.groups()[one.group()], map[string][]string{}
-	for policy := range one.Policies {
+	own := v.t.groups()[one.group()]
+	group := make([]volume, len(own))
+	for i, o := range own {
+		group[i] = v.t.withGuest(o, own)
+	}
+
+	byPolicy, guest = map[string][]string{}, map[string]string{}
+	for policy := range v.t.withGuest(one, own).Policies {
 		for _, o := range one.partners(group, policy) {
-			all[policy] = append(all[policy], o.series())
+			byPolicy[policy] = append(byPolicy[policy], o.series())
 		}
-		slices.Sort(all[policy])
+		slices.Sort(byPolicy[policy])
 	}
-	return all
+	for _, o := range own { // also those that a demotion has reached first
+		if o.series() != one.series() && !one.isLeftBehind(o) && v.t.isExempt(o) == v.t.isExempt(one) {
+			guest[o.id] = o.series()
+		}
+	}
+	return byPolicy, guest
 }

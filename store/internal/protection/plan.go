@@ -33,6 +33,16 @@ func (v volume) order(kind string, p *policyRow, snapshot string) order {
 	return order{kind: kind, policy: p, volumes: []string{v.id}, snapshot: snapshot, owner: v.log, key: key}
 }
 
+// add adds another disk of the guest, if it is ready.
+func (o *order) add(t *Table, v volume) {
+	if t.isReady(v) {
+		o.volumes = append(o.volumes, v.id)
+	}
+	if v.log.Owner != o.owner.Owner { // no owner need have rights on all, so the cluster takes them
+		o.owner = &schema.LogRecord{}
+	}
+}
+
 // isReady reports whether the volume's records are true, and its disk is worth a snapshot.
 func (t *Table) isReady(v volume) bool {
 	return !t.Reconciliation(v.VolumeRow).Due && (v.Rec.Standby || (v.UnfinishedImport() == nil && !t.isRestoring(v)))
@@ -53,19 +63,12 @@ func (t *Table) ordersFor(v volume, group []volume, now time.Time) (all []order)
 	for _, p := range t.policiesOf(v) {
 		switch newest := v.newestOf(p.Name, now); {
 		case v.Rec.Standby && p.Backup != "":
-			o := v.order(jobs.KindFollow, p, "")
-			o.target = p.Backup
-			all = append(all, o)
+			all = append(all, t.follows(v, group, p)...)
 		case !v.Rec.Standby && p.IsDue(v.phase(), newest.at, now):
 			o := v.order("snapshot", p, newest.at.String())
 			o.snapshot = schedule.SnapshotName(p.Name, now)
 			for _, other := range v.partners(group, p.Name) {
-				if t.isReady(other) {
-					o.volumes = append(o.volumes, other.id)
-				}
-				if other.log.Owner != v.log.Owner { // no owner need have rights on all, so the cluster takes them
-					o.owner = &schema.LogRecord{}
-				}
+				o.add(t, other)
 			}
 			all = append(all, o)
 		}
@@ -109,7 +112,7 @@ func (t *Table) expired(v volume, group []volume, p *policyRow, now time.Time) (
 	if t.isPaused(p) {
 		return nil
 	}
-	shared := append(v.awaitedByStandbys(group, p.Name), v.commonOfStandbys(group, p.Name), t.unrecordedOrigin(v))
+	shared := v.momentsOfStandbys(group)
 	for _, s := range t.frontiers(v, group, p) {
 		shared = append(shared, s.SnapshotID)
 	}
@@ -126,16 +129,6 @@ func (t *Table) expired(v volume, group []volume, p *policyRow, now time.Time) (
 		}
 	}
 	return ids
-}
-
-// unrecordedOrigin returns the ID of the snapshot from which a volume was restored, or "" once each of its targets has
-// a backup, which records that. With neither, a repeated restore would take the guest's rest for another cluster's.
-func (t *Table) unrecordedOrigin(v volume) string {
-	isOwed := func(p *policyRow) bool { return p.Backup != "" && v.Targets[p.Backup].SnapshotID == "" }
-	if v.Site.Followed != "" || !slices.ContainsFunc(t.policiesOf(v), isOwed) {
-		return ""
-	}
-	return v.OldestImported()
 }
 
 // isBase reports whether the next backup to a policy's target, or the next follow, starts from a snapshot.

@@ -4,7 +4,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/gravenio/graven/internal/volumes/schedule"
@@ -38,8 +37,8 @@ type Problem struct {
 func (v *View) Problems(now time.Time) (all []Problem) {
 	v.RLock()
 	defer v.RUnlock()
-	groups := sync.OnceValue(v.t.groups)
-	for one := range v.t.all {
+	volumes, _ := v.t.guests()
+	for _, one := range volumes {
 		add := func(kind string, details ...string) {
 			if detail := strings.Join(details, "; "); detail != "" {
 				all = append(all, Problem{kind, one.id, one.Rec.Name, one.Rec.LogID, detail})
@@ -47,11 +46,7 @@ func (v *View) Problems(now time.Time) (all []Problem) {
 		}
 		var delays, damages []string
 		for _, name := range slices.Sorted(maps.Keys(one.Policies)) {
-			text := v.t.delay(one, name, now)
-			if text == "" && one.Rec.Standby && one.Together != "" {
-				text = v.t.drift(one, groups()[one.group()], v.t.policies[name], now)
-			}
-			if text != "" {
+			if text := v.t.delay(one, name, now); text != "" {
 				delays = append(delays, "policy "+name+" "+text)
 			}
 		}
@@ -113,7 +108,7 @@ func (t *Table) hasFailed(v volume, p *policyRow) bool {
 	if v.Rec.Standby {
 		kind = jobs.KindFollow
 	}
-	last := t.jobs.LastOfPolicy(kind, v.id, p.Backup)
+	last := t.jobs.LastOfPolicy(kind, t.jobVolume(v, kind, p.Backup), p.Backup)
 	return last != nil && last.Rec.Outcome == string(jobs.JobFailed) && last.Rec.EndedBy != ""
 }
 
@@ -163,8 +158,17 @@ func (t *Table) delay(v volume, name string, now time.Time) string {
 	return text("has made no backup to "+p.Backup, backup, jobs.KindBackup, p.Backup)
 }
 
+// jobVolume returns the ID under which the jobs' table knows a policy's jobs for a volume.
+func (t *Table) jobVolume(v volume, kind, target string) string {
+	if kind == jobs.KindFollow && t.jobs.FollowsGuests(target) {
+		return v.lead
+	}
+	return v.id
+}
+
 func (t *Table) cause(v volume, kind, target string) string {
-	switch why := t.jobs.WhyUndone(kind, schema.JobVolume{VolumeID: v.id, Name: v.Rec.Name}, target); {
+	id := t.jobVolume(v, kind, target)
+	switch why := t.jobs.WhyUndone(kind, schema.JobVolume{VolumeID: id, Name: t.Volumes[id].Rec.Name}, target); {
 	case t.Reconciliation(v.VolumeRow).Due:
 		return "etcd was restored: run `graven volume reconcile`"
 	case !t.isReady(v):

@@ -62,6 +62,7 @@ type state struct {
 	protection *schema.ProtectionRecord
 	snapshots  *schema.Snapshot
 	policies   int
+	inherited  int
 }
 
 // NewScheduler returns the scheduler of one term.
@@ -88,7 +89,7 @@ func (c *Scheduler) Round(ctx context.Context, now time.Time) (first error) {
 	for _, o := range c.plan(now) {
 		pause := min(max(firstPause, 2*c.tried[o.key].pause), o.policy.Every, maxPause)
 		if o.kind == jobs.KindFollow {
-			pause = min(o.policy.Every/2, maxFollowPause) // so that no standby of a group skips a backup
+			pause = min(o.policy.Every/2, maxFollowPause) // so that a standby skips few backups
 		}
 		c.tried[o.key] = attempt{now.Add(pause), pause}
 		_, err := c.s.jobs.CreateJob(o.asOwner(ctx), o.request())
@@ -161,10 +162,11 @@ func (o *order) rank() int {
 
 // wanted returns the orders of all volumes.
 func (c *Scheduler) wanted(t *Table, now time.Time) (all []order) {
-	groups, before := t.groups(), c.quiet
+	volumes, groups := t.guests()
+	before := c.quiet
 	c.quiet = make(map[string]rest, len(before))
-	for v := range t.all {
-		is := state{protection: v.ProtectionRecord, policies: t.changes}
+	for _, v := range volumes {
+		is := state{protection: t.volumes[v.id], policies: t.changes, inherited: len(v.Policies)}
 		if len(v.Snapshots) > 0 {
 			is.snapshots = &v.Snapshots[0]
 		}
@@ -211,5 +213,6 @@ func (o *order) request() jobs.CreateJobRequest {
 	return jobs.CreateJobRequest{
 		Kind: o.kind, Volumes: o.volumes, Snapshot: o.snapshot, Target: o.target, Policy: o.policy.Name,
 		Deadline: deadline, NeedsTaker: true, Request: json.RawMessage(schema.Encode(body)),
+		OfGuest: o.kind == jobs.KindFollow && len(o.volumes) > 1,
 	}
 }

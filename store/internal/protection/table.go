@@ -89,6 +89,8 @@ type volume struct {
 	*schema.ProtectionRecord
 	id  string
 	log *schema.LogRecord
+	// lead is the lowest ID among the disks that a policy takes with this one; only [Table.guests] sets it.
+	lead string
 }
 
 // volume returns false if the volume has no such record, or is being deleted.
@@ -97,7 +99,7 @@ func (t *Table) volume(id string) (volume, bool) {
 	if rec == nil || log == nil || !t.Volumes[id].Rec.DeletingSince.IsZero() {
 		return volume{}, false
 	}
-	return volume{t.Volumes[id], rec, id, log.Rec}, true
+	return volume{t.Volumes[id], rec, id, log.Rec, id}, true
 }
 
 // all yields the volumes on which policies work.

@@ -52,8 +52,6 @@ type Report struct {
 	Damage, RetentionError *string
 	Split                  *string
 	FreezeError, ThawError *string
-	// Importing is the moment of an import that begins.
-	Importing *time.Time
 	// Verified says that all backups in the target were read.
 	Verified bool
 	// Only the owner of a job that has locked the volume may set the other members.
@@ -226,7 +224,6 @@ func (s *Service) ReportProtection(ctx context.Context, idOrName string, r Repor
 		r.noteTarget(rec)
 		r.noteFreeze(rec)
 		set(&rec.ThawError, r.ThawError)
-		set(&rec.Site.Importing, r.Importing)
 		if set(&rec.Site.Split, r.Split); r.Standby == nil && r.Discard == nil && r.Series == nil && r.Followed == nil {
 			return "", nil
 		}

@@ -29,6 +29,8 @@ type JobRecord struct {
 	Policy string `json:"policy,omitempty"`
 	// Yields says that a later job cancels this job, instead of being refused because of it.
 	Yields bool `json:"yields,omitempty"`
+	// OfGuest says that only an owner with the kind jobkind.Guest can do the job.
+	OfGuest bool `json:"of_guest,omitempty"`
 	// ByCaller reserves the job for its creator at first.
 	ByCaller bool `json:"by_caller,omitempty"`
 	// DeadlineSeconds is the TTL of the job's deadline; 0 if the job has none.

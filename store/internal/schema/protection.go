@@ -98,8 +98,6 @@ type Site struct {
 	// Primary may be nil in the same way. Without it, a promotion takes the standbys of one group for a guest, and asks
 	// before a large step back.
 	Primary *FollowedPrimary `json:"primary,omitempty"`
-	// Importing is the moment of the last import that a standby of a group has begun.
-	Importing time.Time `json:"importing,omitzero"`
 }
 
 // FollowedPrimary is what the backup that a standby has followed last says of its volume.
@@ -113,9 +111,13 @@ type FollowedPrimary struct {
 	Followed string `json:"followed,omitempty"`
 	// PromotedIn is the primary's group at its promotion, or nil.
 	PromotedIn *string `json:"promoted_in,omitempty"`
-	// RestoredFrom has the series from which the primary may have been restored, and FirstBackupAt when it has begun.
-	RestoredFrom  []string  `json:"restored_from,omitempty"`
-	FirstBackupAt time.Time `json:"first_backup_at,omitzero"`
+	// Moment is that of the backup, and Number its number in Target. TookOver says that the volume has since become
+	// the primary. A server of 0.12.0 drops these. The volume then follows as a standby of that release does, and its
+	// failover may need --of-cluster.
+	Moment   string `json:"moment,omitempty"`
+	Number   int64  `json:"number,omitempty"`
+	Target   string `json:"target,omitempty"`
+	TookOver bool   `json:"took_over,omitempty"`
 	// MovedFrom is the primary's former group, as long as the standby has yet to leave it.
 	MovedFrom *string `json:"moved_from,omitempty"`
 	// Members, Partners and BackedUp are series. Members and BackedUp are nil if the backup does not tell.

@@ -43,7 +43,8 @@ func newCreate(a *ui.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "create VOLUME[@SNAPSHOT]",
 		Short: "Back a volume up now",
-		Long: `Back up a snapshot, or take a snapshot and back it up. The guest keeps running.
+		Long: `Take a snapshot of all disks of a volume's guest, and back them up. The guest
+keeps running. With a snapshot's name, back up that snapshot of one volume.
 
 The backup sends what has changed since the newest backup whose snapshot the
 volume still has, so keep that snapshot until the next backup.`,
@@ -57,7 +58,7 @@ volume still has, so keep that snapshot until the next backup.`,
 		if err != nil {
 			return err
 		}
-		made, err := c.job(cmd.Context(), request(openapi.JobBackup, n))
+		made, err := c.create(cmd.Context(), n)
 		return c.show(made, complete, err)
 	}
 	return cmd

@@ -241,7 +241,7 @@ func (c *call) show(all []openapi.Backup, state string, err error) error {
 		series[b.Volume] = b.Series
 	}
 	return c.ShowValue(openapi.BackupList{Items: append([]openapi.Backup{}, all...)}, func(t *ui.Table) {
-		t.Row("VOLUME", "SNAPSHOT", "TAKEN", "SIZE", "DATA", "ADDED", "STATE", "CLUSTER", "WRITER")
+		t.Row("VOLUME", "SNAPSHOT", "TAKEN", "SIZE", "DATA", "ADDED", "STATE", "CLUSTER", "WRITER", "GUEST")
 		for _, b := range all {
 			name, state := ui.Printable(b.Volume), state
 			if series[b.Volume] == "" {
@@ -250,12 +250,15 @@ func (c *call) show(all []openapi.Backup, state string, err error) error {
 			if b.Damaged && state != deleted {
 				state = string(openapi.VerdictDamaged)
 			}
+			if b.Discarded {
+				state += ", discarded"
+			}
 			if b.Frozen {
 				state += ", frozen"
 			}
 			t.Row(name, cmp.Or(b.Snapshot, b.BackupID), t.Stamp(b.TakenAt), words.Size(b.SizeBytes),
 				words.Size(b.DataBytes), words.Size(b.AddedBytes), state, ui.Printable(words.Clip(b.ClusterID, 8)),
-				fmt.Sprintf("%.8s", b.VolumeID))
+				fmt.Sprintf("%.8s", b.VolumeID), ui.Printable(b.Together))
 		}
 	})
 }

@@ -35,9 +35,9 @@ func (f *planFlags) addExcept() {
 }
 
 func (f *planFlags) addConsent() {
-	f.BoolVar(&f.apart, "apart", false, "give each volume its own newest moment, not that of its group")
+	f.BoolVar(&f.apart, "apart", false, "take each volume on its own, and not at the moment of its guest")
 	ui.DurationVar(f.FlagSet, &f.maxStepBack, "max-step-back", 0,
-		"how many of its newest writes a volume may lose to fit its group (default 1.5 intervals and 5m)")
+		"how many of its newest writes a volume may lose to fit its guest (default 1.5 intervals and 5m)")
 }
 
 // into adds the flags to a request.
@@ -126,6 +126,25 @@ func inFlags(err error) error {
 	}
 	flag := strings.ReplaceAll(strings.TrimSuffix(broken.Member, "_seconds"), "_", "-")
 	return fault.Mark(fault.Invalidf("--%s %s", flag, broken.Rule), broken)
+}
+
+// guests returns the planned volumes of each guest.
+func (p *plan) guests() (all [][]*item) {
+	index := map[string]int{}
+	for _, it := range p.items {
+		if !it.isPlanned() {
+			continue
+		}
+		if _, has := index[it.Group]; !has {
+			index[it.Group], all = len(all), append(all, nil)
+		}
+		all[index[it.Group]] = append(all[index[it.Group]], it)
+	}
+	return all
+}
+
+func (p *plan) hasFailed() bool {
+	return slices.ContainsFunc(p.items, func(it *item) bool { return it.Error != "" })
 }
 
 // rows returns the volumes of a table. Those that the command line does not choose would hide the others.

@@ -33,7 +33,7 @@ type restoreFlags struct {
 	request            openapi.JobRequest
 	out, at, ofCluster string
 	newerThan          time.Duration
-	inPlace            bool
+	inPlace, takeOver  bool
 	choice             func() (schedule.Choice, error)
 	readSpec           func() error
 }
@@ -47,9 +47,10 @@ the existing volume with --in-place, or to an image with --out. --to works in
 any cluster, also in a new one. --out needs only the target's file.
 
 --all, --of-together and --of-owner restore many volumes under their names, and
-each group at one moment. They also create the volumes' policies. --dry-run
+each guest at one moment. They also create the volumes' policies. --dry-run
 prints the plan, with a reason for each volume. The command fails if a chosen
-volume is left out. Repeat the command to continue it.
+volume is left out. Repeat the command to continue it. If the guests' former
+site is lost, add --take-over; for a rehearsal, add --policy none.
 
 A new volume has the options of the backup's volume, as far as this cluster
 allows. A flag replaces an option, and its value none removes the option. A copy
@@ -97,6 +98,8 @@ func (f *restoreFlags) register() {
 		"with many volumes: leave out those whose newest backup is older, such as deleted ones")
 	f.StringVar(&f.ofCluster, "of-cluster", "",
 		"with many volumes: take only the backups of the cluster whose `ID` begins like this, or of \"this\" one")
+	f.BoolVar(&f.takeOver, "take-over", false,
+		"with many volumes: their former site is lost, so its standbys follow the restored volumes")
 	f.addDryRun()
 	f.addExcept()
 	f.addConsent()
@@ -139,7 +142,7 @@ func (f *restoreFlags) ofNewVolume() []string {
 
 func (c *call) restoreOne(ctx context.Context, f *restoreFlags, backup string) error {
 	r, err := f.request, f.refuse("for many volumes: name one backup as VOLUME@SNAPSHOT",
-		"at", "newer-than", "dry-run", "of-cluster", "except", "apart", "max-step-back")
+		"at", "newer-than", "dry-run", "of-cluster", "except", "apart", "max-step-back", "take-over")
 	switch {
 	case err != nil:
 	case f.out != "" && (r.Volume != "" || f.inPlace), f.out == "" && r.Volume == "" && !f.inPlace:
@@ -191,25 +194,8 @@ func (c *call) wantOwnBackup(
 		return fault.WithHint(fmt.Errorf("today's volume %s has no such backup in target %s", v.Name, c.target),
 			"`graven backup ls %s` lists the backups of that name; for one of a former volume, add --to %[1]s", v.Name)
 	}
-	if r.Backup = n.Volume + "@" + n.Snapshot; n.Snapshot == "" {
-		r.Backup = newestOf(v, all)
-	}
+	r.Backup = strings.TrimSuffix(n.Volume+"@"+n.Snapshot, "@")
 	return nil
-}
-
-// newestOf names a volume's newest backup in its series. The series alone would mean its first writer, which after a
-// failover is the lost volume. A promoted volume without a backup of its own has the one that it has followed.
-func newestOf(v *openapi.Volume, series []openapi.Backup) string {
-	if slices.ContainsFunc(series, func(b openapi.Backup) bool { return b.VolumeID == v.VolumeID }) {
-		return v.VolumeID
-	}
-	followed := cmp.Or(v.Protection, &openapi.Protection{}).Followed
-	for _, b := range slices.Backward(series) {
-		if b.Identity == followed && followed != "" {
-			return b.Series + "@" + b.BackupID
-		}
-	}
-	return series[0].Series
 }
 
 // clockSkew is how far the clock from which a user has read a time may be ahead.
@@ -218,7 +204,7 @@ const clockSkew = time.Minute
 func (c *call) restoreMany(ctx context.Context, f *restoreFlags, choice schedule.Choice) (err error) {
 	r := &restoreOfMany{call: c, request: f.request, dryRun: f.dryRun, want: recovery.Request{
 		Action: openapi.RecoveryRestore, Of: string(choice), OfCluster: strings.TrimSpace(f.ofCluster),
-		InPlace: f.inPlace, Standby: f.request.Standby, SkipDamage: f.request.SkipDamage,
+		InPlace: f.inPlace, Standby: f.request.Standby, SkipDamage: f.request.SkipDamage, TakeOver: f.takeOver,
 	}}
 	if err := f.refuse("for one volume, and not for "+choiceNames, "to", "out", "no-wait", "claim"); err != nil {
 		return err

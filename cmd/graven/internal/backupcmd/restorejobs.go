@@ -276,6 +276,13 @@ func (r *restoreOfMany) startRestore(ctx context.Context, it *item) error {
 	} else if len(it.Policies) > 0 && (request.Standby || !r.namesPolicies()) {
 		request.Policies, request.Together = it.Policies, cmp.Or(it.Together, request.Together)
 	}
+	// A rehearsal writes nothing to the target.
+	if request.KeepSeries = it.KeepSeries; r.want.TakeOver || !slices.Contains(request.Without, "policy") {
+		request.EndsUntil = it.EndsUntil
+	}
+	if !r.want.TakeOver {
+		ctx = apiclient.Optional(ctx, "keep_series", "ends_until")
+	}
 	if it.WithoutGroup {
 		request.Without = append(slices.Clone(request.Without), "together")
 	}

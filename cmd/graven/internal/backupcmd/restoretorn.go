@@ -1,7 +1,6 @@
 package backupcmd
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -19,7 +18,6 @@ import (
 // failedDisk is a volume that a restore in place has not replaced.
 type failedDisk struct {
 	*item
-	volume recovery.Volume
 	// replacements are the finished jobs that have replaced its whole disk, and were not undone; the oldest first.
 	replacements []openapi.Job
 }
@@ -36,12 +34,10 @@ func (r *restoreOfMany) nameTornGuests(ctx context.Context, m *manage.Manager) {
 		}
 		guest, d := it.Group, failedDisk{item: it}
 		v, err := m.Find(ctx, it.Volume)
-		if err == nil { // a verdict that has failed in the plan has no group
-			guest = cmp.Or(cmp.Or(v.Protection, &openapi.Protection{}).Together, guest)
-			d.volume = recovery.VolumeOf(v)
+		if err == nil {
 			d.replacements, err = r.replacementsOf(ctx, v.VolumeID)
 		}
-		if err == nil && guest != "" { // a volume that can't be looked up has its error already
+		if err == nil { // a volume that can't be looked up has its error already
 			guests[guest] = append(guests[guest], d)
 		}
 	}
@@ -62,9 +58,7 @@ func (d failedDisk) loneRestore(guest []failedDisk) *openapi.Job {
 		job := &d.replacements[i]
 		isBehind := func(o failedDisk) bool {
 			n := len(o.replacements)
-			isOtherTenants := d.volume.Protection.Together != "" && o.volume.Protection.Together != "" &&
-				!recovery.AreTogether(&d.volume, &o.volume)
-			return !isOtherTenants && n < len(d.replacements) &&
+			return n < len(d.replacements) &&
 				(n == 0 || o.replacements[n-1].EndedAt.Before(job.CreatedAt))
 		}
 		if job.Kind == openapi.JobRestoreInPlace && slices.ContainsFunc(guest, isBehind) {

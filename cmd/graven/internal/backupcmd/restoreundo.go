@@ -22,9 +22,6 @@ type guest struct {
 func guestsOf(items []*item) map[string]*guest {
 	all := map[string]*guest{}
 	for _, it := range items {
-		if it.Group == "" {
-			continue
-		}
 		g := cmp.Or(all[it.Group], &guest{})
 		if all[it.Group], g.items = g, append(g.items, it); it.isPlanned() {
 			g.left.Add(1)

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 
@@ -24,21 +23,24 @@ const thePolicysTarget = "that of the volume's policy"
 // NewDemote returns the command `graven volume demote`.
 func NewDemote(a *ui.App) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "demote [NAME]",
-		Short: "Make a volume a standby, so that the other site can take over",
-		Long: `Lock gateways out of a volume, and write its final backup. Stop the guest and
-the gateway first. Then promote the volume on the other site; no write is lost.
-The command can be repeated.
+		Use:   "demote [NAME]...",
+		Short: "Make a guest's disks standbys, so that the other site can take over",
+		Long: `Lock gateways out of the disks of a guest, and write their final backups. Stop
+the guest and its gateways first. Then promote the guest on the other site; no
+write is lost. A volume's name stands for its whole guest. The command can be
+repeated.
 
-If both sites were written, use --discard on the site that gives way. A snapshot
-keeps its disk, and the volume then follows the other site.`,
+If both sites were written, use --discard on the site that gives way. Snapshots
+keep its disks, and the volumes then follow the other site.`,
 		Example: "  graven volume demote v1\n  graven volume demote v1 --discard\n  graven volume demote --all",
-		Args:    ui.Exactly("[NAME]"),
+		Args:    cobra.ArbitraryArgs,
 	}
 	c, r := newCall(a, cmd, thePolicysTarget), openapi.JobRequest{Kind: openapi.JobDemote}
 	cmd.Flags().BoolVar(&r.Discard, "discard", false, "follow the other site although it lacks writes of this one")
 	c.noWaitFlag(cmd)
-	c.changeRoles(cmd, &r, &planFlags{FlagSet: cmd.Flags()}, "standby")
+	f := &planFlags{FlagSet: cmd.Flags()}
+	f.BoolVar(&f.apart, "apart", false, "demote each volume on its own, and not with the rest of its guest")
+	c.changeRoles(cmd, &r, f, "standby")
 	return cmd
 }
 
@@ -47,27 +49,27 @@ func NewPromote(a *ui.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "promote [NAME]...",
 		Short: "Make standbys primaries, so that gateways can serve them",
-		Long: `Import the other site's final backup, and make the volume the primary. The
-command fails unless the volume on the other site was demoted.
+		Long: `Import the other site's final backups, and make the disks of a guest primaries.
+The command fails unless the guest on the other site was demoted. A volume's
+name stands for its whole guest. --dry-run prints the plan.
 
-If the other site is lost, add --force, which needs no target. The disk stays as
-the standby has it, and the command says how old it is. Several volumes are
-rolled back to their newest common snapshot, so name a guest's disks together.
---all, --of-together and --of-owner do that for each group. A disk that has left
-its group holds no other disk back, and a large step back needs --max-step-back.
---dry-run prints the plan.
+If the other site is lost, add --force for a failover. It imports the guest's
+newest moment if the target answers within ten seconds, and says how old the
+disks are. To test a failover, use ` + "`graven volume drill`" + `.
 
-A volume that was promoted by force before may have the disk of a forgotten
-drill, so it fails until you end the drill, or add --of-cluster this.`,
+If several sites have written the guest, --force needs --of-cluster with the
+site whose disks it keeps. For a primary, --of-cluster this ends a split, and
+the guest keeps running.`,
 		Example: `  graven volume promote v1
-  graven volume promote data wal --force
+  graven volume promote v1 --force
   graven volume promote --all --force --dry-run`,
 		Args: cobra.ArbitraryArgs,
 	}
 	c, r := newCall(a, cmd, thePolicysTarget), openapi.JobRequest{Kind: openapi.JobPromote}
-	cmd.Flags().BoolVar(&r.Force, "force", false, "do without the other site's newest writes")
+	cmd.Flags().BoolVar(&r.Force, "force", false, "fail over, and do without the other site's newest writes")
+	cmd.Flags().BoolVar(&r.AsIs, "as-is", false, "with --force: keep the disks as they are, and don't try the target")
 	cmd.Flags().StringVar(&r.OfCluster, "of-cluster", "",
-		"with the `ID` \"this\": keep the disks that were promoted by force before, although they may be a drill's")
+		"in a split: keep the disks of the cluster whose `ID` begins like this, or of \"this\" one")
 	c.noWaitFlag(cmd)
 	f := &planFlags{FlagSet: cmd.Flags()}
 	f.addConsent()
@@ -82,209 +84,167 @@ func (c *call) changeRoles(cmd *cobra.Command, r *openapi.JobRequest, f *planFla
 	f.addExcept()
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		choice, err := readChoice()
+		r.OfCluster = strings.ToLower(strings.TrimSpace(r.OfCluster))
 		want := &recovery.Request{
 			Action: openapi.RecoveryAction(r.Kind), Of: string(choice), Volumes: args, Force: r.Force,
-			Discard: r.Discard, OfCluster: r.OfCluster,
+			Discard: r.Discard, OfCluster: r.OfCluster, Target: c.target,
 		}
 		if err := cmp.Or(err, wantNamesOrChoice(args, choice, "NAME"), f.into(want)); err != nil {
 			return err
 		}
-		if r.MaxStepBackSeconds = want.MaxStepBackSeconds; !r.Force {
-			want.Target = c.target
+		switch r.MaxStepBackSeconds = want.MaxStepBackSeconds; {
+		case c.noWait && (want.Of != "" || want.Apart):
+			return fault.Invalidf("--no-wait is for named volumes, and not for --apart, %s", choiceNames)
+		case r.AsIs && !r.Force:
+			return fault.Invalidf("--as-is needs --force")
+		case f.Changed("of-cluster") && r.OfCluster == "":
+			return fault.Invalidf("--of-cluster is empty: give the beginning of an ID that `graven backup ls` shows")
 		}
-
-		// The job of named volumes plans for itself, but can't ask the user before a step back.
-		asksPlan := f.dryRun || want.Apart || want.MaxStepBackSeconds > 0 || len(want.Except) > 0
-		if choice != "" || asksPlan || r.Force {
-			return c.changePlanned(cmd.Context(), *r, want, f.dryRun, role)
-		}
-		if err := c.checkNamed(cmd.Context(), want); err != nil {
-			return err
-		}
-		made, err := c.changeRole(cmd.Context(), *r, args)
-		if err != nil || c.noWait {
-			return err
-		}
-		return c.showRole(args, role, made, &plan{})
+		return (&changeOfRoles{call: c, request: *r, want: want, role: role}).run(cmd.Context(), f.dryRun)
 	}
 }
 
-// checkNamed prints the warnings of the plan for named volumes, and refuses what their job would not see: a job knows
-// only its own volumes and one target. The job's errors stay the answer for all else, such as an unknown name.
-func (c *call) checkNamed(ctx context.Context, want *recovery.Request) error {
-	p, err := c.plan(ctx, want)
-	refusal, isRefused := errors.AsType[*openapi.ProblemError](err)
-	switch _, isInvalid := errors.AsType[*recovery.RequestError](err); {
-	case isInvalid:
-	case isRefused && refusal.Problem.Status == http.StatusForbidden: // the caller may still create the job
-		ui.Note(c.Err, "warning: only the job checks the volumes, because no plan was made: %v", err)
-	case err != nil:
-		return err
-	case slices.ContainsFunc(p.items, func(it *item) bool { return recovery.OnlyPlansRefuse(&it.Verdict) }):
-		return c.outcomeOfRoles(p)
-	}
-	return nil
+// changeOfRoles is one run of a promotion or a demotion.
+type changeOfRoles struct {
+	*call
+	request openapi.JobRequest
+	want    *recovery.Request
+	role    string
+	planned *plan
+	made    []openapi.Backup
 }
 
-// changePlanned goes on after a guest that fails, because the other guests are needed, too.
-func (c *call) changePlanned(
-	ctx context.Context, r openapi.JobRequest, want *recovery.Request, dryRun bool, role string,
-) error {
-	if c.noWait && (want.Of != "" || want.Apart || len(want.Except) > 0) {
-		return fault.Invalidf("--no-wait is for named volumes, and not for --apart, --except, %s", choiceNames)
-	}
-	p, err := c.plan(ctx, want)
-	if err != nil {
+// run goes on after a guest that fails, because the other guests are needed, too.
+func (r *changeOfRoles) run(ctx context.Context, dryRun bool) (err error) {
+	if r.planned, err = r.plan(ctx, r.want); err != nil {
 		return err
 	}
+	p := r.planned
 	if len(p.items) == 0 {
-		p.explain(c.App)
+		p.explain(r.App)
 		return errors.New("the cluster has no such volume with a backup or a second site")
 	}
-	isRefused := slices.ContainsFunc(p.items, func(it *item) bool { return it.Error != "" })
-	isOneJob := want.Of == "" && !want.Apart
 	if dryRun {
-		err := c.ShowValue(map[string]any{"items": p.items, "skipped": p.skipped}, p.table)
-		return cmp.Or(err, c.outcomeOfRoles(p))
-	} else if isOneJob && isRefused {
-		return fault.Mark(c.outcomeOfRoles(p), fault.ErrInvalid)
+		return cmp.Or(r.ShowValue(map[string]any{"items": p.items, "skipped": p.skipped}, p.table), r.outcome())
 	}
 
-	batches := batchesOf(p, r.Kind)
-	if isOneJob { // also with the primaries, whose alarms a forced promotion clears
-		batches = [][]*item{p.items}
-	} else if len(batches) == 0 && !isRefused {
-		ui.Note(c.Err, "note: all chosen volumes have that role already")
+	guests := p.guests()
+	if len(guests) == 0 && !p.hasFailed() {
+		ui.Note(r.Err, "note: all chosen volumes have that role already")
 	}
-	var changed []string
-	var made []openapi.Backup
-	for i := 0; i < len(batches); i++ {
-		batch := batches[i]
-		if !isOneJob && !batch[0].isPlanned() { // spareGuest has failed it
-			continue
-		}
-		var names []string
-		for _, it := range batch {
-			names = append(names, it.Volume)
-		}
-		some, err := (&call{App: c.App, target: c.target, noWait: c.noWait}).changeRole(ctx, r, names)
-		switch {
-		case ctx.Err() != nil:
+	var first error
+	for _, guest := range guests {
+		err := r.change(ctx, guest)
+		if ctx.Err() != nil {
 			return fault.WithHint(context.Cause(ctx), "repeat the command to continue")
-		case isOneJob && (err != nil || c.noWait):
-			return err
-		case err == nil:
-			changed, made = append(changed, names...), append(made, some...)
-			continue
 		}
-		if parts := c.splitAgain(ctx, want, batch); len(parts) > 1 {
-			batches = append(batches, parts...)
-			continue
+		if first = cmp.Or(first, err); r.noWait {
+			return cmp.Or(err, r.outcome())
 		}
-		for _, it := range batch {
-			it.fail(err)
-		}
-		spareGuest(p, batch[0], changed)
-	}
-	if r.Kind == openapi.JobPromote && !r.Force && len(changed) > 0 {
-		if err := c.addLateFailures(ctx, p, want); err != nil {
-			return err
-		}
-	}
-	failure := c.outcomeOfRoles(p)
-	if failure != nil && len(changed) == 0 {
-		return failure
-	}
-	return cmp.Or(failure, c.showRole(changed, role, made, p))
-}
-
-// splitAgain returns the jobs for the volumes of a planned promotion that has failed. That job has imported the final
-// backups, and only these may say that a disk was deleted, and so has none.
-func (c *call) splitAgain(ctx context.Context, want *recovery.Request, batch []*item) [][]*item {
-	if len(batch) < 2 || want.Force {
-		return nil
-	}
-	m, err := c.manager()
-	if err != nil {
-		return nil
-	}
-	again, err := m.PlanRecovery(ctx, *want)
-	if err != nil { // the job's error counts
-		return nil
-	}
-	for _, it := range batch {
-		i := slices.IndexFunc(again.Items, func(v openapi.Verdict) bool { return v.Volume == it.Volume })
-		if i < 0 || again.Items[i].State != openapi.VerdictPlanned {
-			return nil
-		}
-		it.Group = again.Items[i].Group
-	}
-	return batchesOf(&plan{items: batch}, openapi.JobPromote)
-}
-
-// addLateFailures plans again after a planned switch. Its jobs have imported the final backups, and only these name
-// the disks that a guest has got last, and the names that its disks have had last.
-func (c *call) addLateFailures(ctx context.Context, p *plan, want *recovery.Request) error {
-	again, err := c.plan(ctx, want)
-	if err != nil {
-		return err
-	}
-	known := map[string]bool{}
-	for _, it := range p.items {
-		known[it.Series] = true
-	}
-	for _, it := range again.items {
-		switch {
-		case it.Error != "" && !known[it.Series]:
-			p.items = append(p.items, it)
-		case it.Reason == recovery.NameTaken:
-			if i := slices.IndexFunc(p.items, func(first *item) bool { return first.Volume == it.Volume }); i >= 0 {
-				p.items[i] = it
+		for _, it := range guest {
+			if err != nil && !r.hasRole(ctx, it) {
+				it.fail(err)
 			}
 		}
 	}
+	if r.request.Kind == openapi.JobPromote && len(guests) > 0 {
+		if err := r.addLateFailures(ctx); err != nil {
+			return err
+		}
+	}
+	if len(guests) == 1 && first != nil && r.want.Of == "" {
+		return first
+	}
+	return r.show()
+}
+
+// change runs the job of one guest.
+func (r *changeOfRoles) change(ctx context.Context, guest []*item) error {
+	var standbys, primaries, targets []string
+	for _, it := range guest {
+		if it.Reason == recovery.TakesOver {
+			primaries, targets = append(primaries, it.Volume), append(targets, it.Targets...)
+		} else {
+			standbys = append(standbys, it.Volume)
+		}
+	}
+	for _, target := range slices.Compact(slices.Sorted(slices.Values(targets))) {
+		made, err := (&call{App: r.App, target: target, noWait: r.noWait}).backUp(ctx, primaries, true)
+		if r.made = append(r.made, made...); err != nil {
+			return err
+		}
+	}
+	if len(standbys) == 0 {
+		return nil
+	}
+
+	c := &call{App: r.App, target: r.target, noWait: r.noWait}
+	if c.target != "" { // a job for a mistyped target would lock the volume, and wait
+		if _, err := c.withFile(ctx); err != nil {
+			return err
+		}
+	}
+	request := withVolumes(r.request, standbys)
+	if request.Force && slices.ContainsFunc(r.planned.items, func(it *item) bool {
+		return it.Group == guest[0].Group && (it.State == openapi.VerdictExists || it.Reason == recovery.TakesOver)
+	}) {
+		request.AsIs = true // the plan has made sure that the standbys fit the guest's primaries
+	}
+	made, err := c.job(apiclient.Optional(ctx, "as_is"), request)
+	if r.made = append(r.made, made...); openapi.IsProblem(err, openapi.ProblemLogInUse) {
+		err = fault.WithHint(err, "if the gateway is a service, `systemctl stop graven-volume@%s` stops it", standbys[0])
+	}
+	return err
+}
+
+func withVolumes(r openapi.JobRequest, names []string) openapi.JobRequest {
+	if r.Volumes = names; len(names) == 1 {
+		r.Volume, r.Volumes = names[0], nil
+	}
+	return r
+}
+
+// hasRole is for a job that has failed. A promotion can fail only for a disk that turns out to have left its guest.
+func (r *changeOfRoles) hasRole(ctx context.Context, it *item) bool {
+	m, err := r.manager()
+	if err != nil || r.request.Kind != openapi.JobPromote || it.Reason == recovery.TakesOver {
+		return false
+	}
+	v, err := m.Find(ctx, it.Volume)
+	return err == nil && v.Protection != nil && !v.Protection.Standby
+}
+
+// addLateFailures plans again after a promotion. Its jobs have imported the last backups, and only these name the disks
+// that a guest has got last, and the names that its disks have had last.
+func (r *changeOfRoles) addLateFailures(ctx context.Context) error {
+	want := *r.want
+	want.Force, want.OfCluster = true, recovery.ThisCluster // so it reads no target
+	again, err := r.plan(ctx, &want)
+	if err != nil {
+		return err
+	}
+	known := map[string]*item{}
+	for _, it := range r.planned.items {
+		known[it.Series] = it
+	}
+	for _, it := range again.items {
+		switch first := known[it.Series]; {
+		case first == nil && it.Reason == recovery.NoStandby:
+			r.planned.items = append(r.planned.items, it)
+		case first != nil && it.Reason == recovery.NameTaken:
+			*first = *it
+		}
+	}
 	return nil
 }
 
-// spareGuest fails the other disks of a guest while none of them has changed its role, so that one site can run it.
-func spareGuest(p *plan, failed *item, changed []string) {
-	guest := slices.DeleteFunc(slices.Clone(p.items), func(it *item) bool {
-		return failed.Group == "" || it.Group != failed.Group || !it.isPlanned()
-	})
-	if slices.ContainsFunc(guest, func(it *item) bool { return slices.Contains(changed, it.Volume) }) {
-		return
-	}
-	for _, it := range guest {
-		it.fail(fmt.Errorf("it was left alone, because %s of its group has failed", failed.Volume))
-	}
-}
-
-// batchesOf returns the volumes of each job. A demotion takes only one volume.
-func batchesOf(p *plan, kind openapi.JobKind) (batches [][]*item) {
-	index := map[string]int{}
-	for _, it := range p.items {
-		if !it.isPlanned() {
-			continue
-		}
-		key := cmp.Or(it.Group, it.Volume)
-		if kind == openapi.JobDemote {
-			key = it.Volume
-		}
-		if _, has := index[key]; !has {
-			index[key], batches = len(batches), append(batches, nil)
-		}
-		batches[index[key]] = append(batches[index[key]], it)
-	}
-	return batches
-}
-
-func (c *call) outcomeOfRoles(p *plan) error {
-	left := p.explain(c.App)
+func (r *changeOfRoles) outcome() error {
+	left := r.planned.explain(r.App)
 	hasOtherCause := func(it *item) bool { return it.Error != "" && it.Reason != recovery.NameTaken }
 	switch {
 	case len(left) == 0:
 		return nil
-	case !slices.ContainsFunc(p.items, hasOtherCause): // these volumes may be primaries by now
+	case !slices.ContainsFunc(r.planned.items, hasOtherCause): // these volumes may be primaries by now
 		return fault.WithHint(fmt.Errorf("a guest would find the wrong disk as %s", words.List(left)),
 			"rename the volumes, and repeat the command")
 	}
@@ -292,34 +252,25 @@ func (c *call) outcomeOfRoles(p *plan) error {
 		"remove the causes, and repeat the command")
 }
 
-func (c *call) changeRole(ctx context.Context, r openapi.JobRequest, names []string) ([]openapi.Backup, error) {
-	if r.Volumes = names; len(names) == 1 {
-		r.Volume, r.Volumes = names[0], nil
-	}
-	if r.Force {
-		c.target = ""
-	} else if c.target != "" { // a job for a mistyped target would lock the volume, and wait
-		if _, err := c.withFile(ctx); err != nil {
-			return nil, err
+func (r *changeOfRoles) show() error {
+	names, failure := []string{}, r.outcome()
+	for _, it := range r.planned.items {
+		if it.isPlanned() || (it.State == openapi.VerdictExists && r.want.Of == "") {
+			names = append(names, it.Volume)
 		}
 	}
-	made, err := c.job(apiclient.Optional(ctx, "of_cluster"), r)
-	if openapi.IsProblem(err, openapi.ProblemLogInUse) {
-		err = fault.WithHint(err, "if the gateway is a service, `systemctl stop graven-volume@%s` stops it", names[0])
+	if failure != nil && len(names) == 0 {
+		return failure
 	}
-	return made, err
-}
-
-func (c *call) showRole(names []string, role string, made []openapi.Backup, p *plan) error {
 	result := map[string]any{
-		"volumes": append([]string{}, names...), "role": role, "items": append([]openapi.Backup{}, made...),
-		"plan": append([]*item{}, slices.Concat(p.items, p.skipped)...),
+		"volumes": names, "role": r.role, "items": append([]openapi.Backup{}, r.made...),
+		"plan": slices.Concat(r.planned.items, r.planned.skipped),
 	}
-	return c.ShowValue(result, func(t *ui.Table) {
+	return cmp.Or(r.ShowValue(result, func(t *ui.Table) {
 		t.Row("volume", strings.Join(names, ", "))
-		t.Row("role", role)
-		for _, b := range made {
+		t.Row("role", r.role)
+		for _, b := range r.made {
 			t.Row("backup", b.Volume+"@"+b.Snapshot)
 		}
-	})
+	}), failure)
 }

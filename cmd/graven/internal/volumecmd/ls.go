@@ -146,7 +146,7 @@ func volumeRows(t *ui.Table, volumes []openapi.Volume, now time.Time, by openapi
 		t.Row(cells...)
 	}
 	row(strings.ToUpper(string(by)), "VOLUME", "STATE", "SIZE", "USED", "NOT STORED", "LOG", "GATEWAY",
-		"STORE", "FIGURES", "POLICY", "BACKUP", "MASTER KEY")
+		"STORE", "FIGURES", "POLICY", "BACKUP", "MASTER KEY", "GUEST")
 	for i := range volumes {
 		v := &volumes[i]
 		used, unstored, gateway := "", "", ""
@@ -169,7 +169,7 @@ func volumeRows(t *ui.Table, volumes []openapi.Volume, now time.Time, by openapi
 		}
 		policies, backup, key := protectionCells(v, now)
 		row(cell(v, by), v.Name, state, words.Size(v.SizeBytes), used, unstored, v.Log.State, gateway,
-			placesText(v), figuresText(v, now), policies, backup, key)
+			placesText(v), figuresText(v, now), policies, backup, key, v.Spec.Together)
 	}
 }
 

@@ -23,7 +23,8 @@ func New(a *ui.App) *cobra.Command {
 	ui.AddTitled(cmd, "Snapshots, clones and backups", newSnapshot(a), newClone(a), newFlatten(a), newExport(a), newImport(a),
 		newClaims(a), ui.SameAs(newSnapshotRollback(a), "volume snapshot rollback"))
 	ui.AddTitled(cmd, "Change a volume's host or store", newTakeover(a), newJoin(a), newRelease(a), newMove(a), newCopy(a))
-	ui.AddTitled(cmd, "Switch between two sites", backupcmd.NewDemote(a), backupcmd.NewPromote(a))
+	ui.AddTitled(cmd, "Switch between two sites", backupcmd.NewDemote(a), backupcmd.NewPromote(a),
+		backupcmd.NewDrill(a))
 	ui.AddTitled(cmd, "Check and repair", newCheck(a), newUpgrade(a), newRecover(a), newReconcile(a), newAdopt(a))
 	return adviseOnSignals(cmd)
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/volumes/imported"
 	"github.com/gravenio/graven/internal/volumes/recovery"
+	"github.com/gravenio/graven/internal/volumes/timeline"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/objects"
@@ -33,6 +34,7 @@ func (b *Backup) Public() openapi.Backup {
 	return openapi.Backup{
 		BackupID: b.id, Series: b.series, VolumeID: b.volumeID, Volume: b.Volume.Name, Snapshot: b.Snapshot,
 		TakenAt: b.time, SizeBytes: b.Size, DataBytes: b.Data, AddedBytes: b.Added, Final: b.Final, Damaged: b.damaged,
+		Together: b.Together,
 	}
 }
 
@@ -45,10 +47,14 @@ func Listed(backups []*Backup) []openapi.Backup {
 		one := &all[i]
 		*one = b.Public()
 		one.Frozen, one.ClusterID = imported.IsFrozen(b.SnapshotID), b.Cluster
-		one.Identity, one.Origin, one.Followed, one.Discarded = b.identity, b.Origin, b.Followed, b.isDiscarded()
+		one.Identity, one.Origin, one.Followed, one.Number = b.identity, b.Origin, b.Followed, b.number
+		one.Moment, one.TookOver, one.SourceID = b.Moment, b.TookOver, cmp.Or(b.Source, &openapi.StandbySource{}).VolumeID
+		if one.Ended, one.DiscardNumber = b.ended, b.discardNumber; b.Discarded {
+			one.Ended, one.DiscardNumber = true, cmp.Or(b.discardNumber, b.number)
+		}
 		one.SnapshotAt, one.PromotedAt, one.HandedOver = b.SnapshotAt, b.PromotedAt, b.HandedOver
 		one.FirstBackupAt, one.Salvaged = b.FirstBackupAt, b.Salvaged
-		if one.Together = b.Together; b.Together != "" {
+		if b.Together != "" || len(b.Partners) > 0 {
 			one.Members, one.Partners, one.BackedUp = b.Members, ifAny(b.Partners), b.BackedUp
 		}
 		if b.Snapshot == "" {
@@ -69,7 +75,31 @@ func Listed(backups []*Backup) []openapi.Backup {
 			}
 		}
 	}
+	for first := 0; first < len(all); {
+		count := 1
+		for first+count < len(all) && all[first+count].Series == all[first].Series {
+			count++
+		}
+		markDiscarded(timeline.Of(all[first : first+count]))
+		first += count
+	}
 	return all
+}
+
+// markDiscarded marks the backups that a site has given up, unless they are in the past of a site that goes on.
+func markDiscarded(series timeline.Series) {
+	isGivenUp := func(b *openapi.Backup) bool { return b.DiscardNumber > 0 }
+	if series.Last(isGivenUp) == nil {
+		return
+	}
+	for _, b := range series {
+		b.Discarded = isGivenUp(b)
+	}
+	for _, head := range series.Heads() {
+		for _, b := range series.Past(head) {
+			b.Discarded = false
+		}
+	}
 }
 
 // ifAny returns nil for an empty list. The lists of openapi.Backup are pointers, because programs may compare it.

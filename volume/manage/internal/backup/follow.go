@@ -3,22 +3,176 @@ package backup
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/volumes/recovery"
+	"github.com/gravenio/graven/internal/volumes/timeline"
 	"github.com/gravenio/graven/openapi"
 )
 
-const splitAdvice = "on the site whose writes you give up, run `graven volume demote VOLUME --discard`"
+// Guest has the disks that one job has locked. They have the same target.
+type Guest []*Site
+
+// inOrder returns the disks in the order in which all sites and jobs take them.
+func (g Guest) inOrder() Guest {
+	return slices.SortedFunc(slices.Values(g), func(a, b *Site) int { return cmp.Compare(a.series(), b.series()) })
+}
+
+func (g Guest) standbys() Guest {
+	return slices.DeleteFunc(g.inOrder(), func(s *Site) bool { return !s.Record.Standby })
+}
+
+// Follow gives the standbys the newest moment that all of them can reach. It returns the backups that it has imported.
+func (g Guest) Follow(ctx context.Context) ([]*Backup, error) {
+	ways, err := g.findWays(ctx, "")
+	if err != nil {
+		return nil, err
+	}
+	imported, err := follow(ctx, ways)
+	for _, w := range ways {
+		if err == nil && w.head != nil && w.isOwn(w.backupOf(w.head).run) && !w.head.Final && !w.Record.Discard {
+			err = fault.WithHint(fmt.Errorf("standby %s has written the newest backup itself", w.Description.Name),
+				"repeat `graven volume promote %s`, or `graven volume demote %[1]s`", w.Description.Name)
+		}
+	}
+	return imported, err
+}
+
+// findWays looks at each standby's series, and updates its alarms. cluster is the site that the user has chosen, or "".
+func (g Guest) findWays(ctx context.Context, cluster string) (ways []*way, _ error) {
+	for _, s := range g.standbys() {
+		w, err := s.findWay(ctx, cluster)
+		if err != nil {
+			return nil, err
+		}
+		if err := s.renewAlarms(ctx, w.runs); err != nil { // the import matters more, and the next one tries again
+			s.Feedback.Notef("the alarms about the backups of standby %s may be out of date: %v", s.Description.Name, err)
+		}
+		ways = append(ways, w)
+	}
+	return ways, nil
+}
+
+// follow stops at the first disk that fails. So the last disk always has a moment that the others have had, too.
+func follow(ctx context.Context, ways []*way) (imported []*Backup, _ error) {
+	var disks timeline.Disks
+	for _, w := range ways {
+		disks.Add(w.series(), w.steps.Points())
+	}
+	for _, w := range ways {
+		if i := disks.Newest(w.series()); i >= 0 {
+			w.to = w.backupOf(w.steps[i])
+		}
+		if err := w.prepare(ctx); err != nil {
+			return nil, err
+		}
+	}
+	for _, w := range ways {
+		if w.to == nil || w.hasFollowed(w.to.run) {
+			continue
+		}
+		if err := w.take(ctx); err != nil {
+			return imported, err
+		}
+		imported = append(imported, w.to)
+	}
+	for _, w := range ways {
+		if err := w.noteLeaving(ctx, ways); err != nil {
+			return imported, err
+		}
+	}
+	return imported, nil
+}
+
+// prepare refuses what would stop the guest's import halfway, and keeps policies from deleting its backup.
+func (w *way) prepare(ctx context.Context) (err error) {
+	if w.to != nil && w.isOwn(w.to.run) {
+		w.to = nil
+	}
+	// The hold precedes the reading of the manifest, so that a sweep sees one of them.
+	_ = w.holdOnly(ctx, w.runs, w.Description.VolumeID, func(r *run) bool {
+		return (w.to != nil && r == w.to.run) || (r.isBackup() && r.identity == w.Record.Followed)
+	})
+	if w.to == nil || w.hasFollowed(w.to.run) {
+		return w.reportDoubt(ctx)
+	}
+	if w.to.damaged {
+		_, err = w.header(ctx, w.to.run)
+		w.markManifest(ctx, w.to.run, err)
+		return err
+	}
+	if err := w.wantRights(&w.to.header); err != nil {
+		return err
+	}
+	if w.equal, err = w.equalShared(ctx, w.local); err != nil || len(w.equal) > 0 {
+		return cmp.Or(err, w.reportDoubt(ctx))
+	}
+	w.doubt = "it has writes that the other site lacks (" + timeline.Describe(w.steps[len(w.steps)-1:]) + ")"
+	split := fault.Mark(fmt.Errorf("volume %s: %s", w.Description.Name, w.doubt), ErrSplit)
+	return cmp.Or(w.reportDoubt(ctx), fault.WithHint(split, splitAdvice))
+}
+
+// equalShared returns snapshots that both sites have, and that the disk equals. That is the anchor, unless an
+// interrupted failover has rolled back to an earlier one, or the disk has writes of its own.
+func (s *Site) equalShared(ctx context.Context, local history) (history, error) {
+	if at := local.anchor(); at.Name == "" {
+		return nil, nil
+	} else if equal, err := s.Volume.Equal(ctx, history{at}); err != nil || len(equal) > 0 {
+		return equal, err
+	}
+	return s.Volume.Equal(ctx, slices.DeleteFunc(slices.Clone(local), func(o Snapshot) bool { return !o.isImported() }))
+}
+
+// take imports what differs from a backup that equals the disk, or all data if there is no such backup.
+func (w *way) take(ctx context.Context) error {
+	to, err := w.manifest(ctx, w.to.run)
+	if w.markManifest(ctx, w.to.run, err); err != nil {
+		return err
+	}
+	if w.local.anchor().identity() != to.identity || !w.equal.has(to.run) { // else an earlier owner has imported it
+		base, err := w.newestReadable(ctx, w.runs.backups().where(w.equal.has))
+		if err != nil {
+			return err
+		}
+		named := *to
+		if w.local.named(to.Snapshot).Name != "" {
+			named.Snapshot = recovery.SpareSnapshot(to.Snapshot)
+		}
+		_, total := differences(base, to)
+		w.begin(total)
+		from := w.equal.find(cmp.Or(base.run, &run{}).identity)
+		if err := w.export(ctx, base, &named, from, w.Volume.Import); err != nil {
+			return err
+		}
+	}
+	r, err := w.followed(ctx, w.to)
+	if err != nil {
+		return err
+	}
+	return w.report(ctx, r)
+}
+
+// noteLeaving records that a disk is no longer in its guest: a partner's newest backup does not list it.
+func (w *way) noteLeaving(ctx context.Context, ways []*way) error {
+	has := w.recorded()
+	w.hasLeft = slices.ContainsFunc(ways, func(o *way) bool {
+		theirs := o.recorded()
+		return slices.Contains(has.Partners, o.series()) && !slices.Contains(theirs.Partners, w.series()) &&
+			len(o.steps) > 0 && o.steps[len(o.steps)-1].Identity == o.Record.Followed && theirs.Moment != has.Moment
+	})
+	if !w.hasLeft {
+		return nil
+	}
+	has.Partners, has.BackedUp = nil, nil
+	return w.report(ctx, openapi.ReportProtectionRequest{Followed: &w.Record.Followed, Primary: &has})
+}
 
 // Join makes a volume that was restored from a backup a standby of the backup's series.
 func (s *Site) Join(ctx context.Context, b *Backup) error {
 	_, _ = s.hold(ctx, b.run, s.Description.VolumeID) // without it, the next import may read the whole disk
-	r, err := s.followed(ctx, b.run, &b.header)
+	r, err := s.followed(ctx, b)
 	if r.Standby, r.Series = new(true), &b.series; err != nil {
 		return err
 	}
@@ -26,165 +180,39 @@ func (s *Site) Join(ctx context.Context, b *Backup) error {
 }
 
 // followed returns the report that the disk equals a backup.
-func (s *Site) followed(ctx context.Context, to *run, h *header) (openapi.ReportProtectionRequest, error) {
+func (s *Site) followed(ctx context.Context, b *Backup) (openapi.ReportProtectionRequest, error) {
 	local, err := s.history(ctx)
-	copied := local.find(to.identity)
-	r := newestIs(to, copied.Name, copied)
-	s.Record.Followed, s.Record.Discard = to.identity, false
-	r.Followed, r.Discard, r.Split = &to.identity, new(false), new("")
-	s.Record.Source = s.sourceFor(h)
-	r.Source = s.Record.Source
+	copied, h := local.find(b.identity), &b.header
+	r := newestIs(b.run, copied.Name, copied)
+	r.Followed, r.Discard, r.Source = &b.identity, new(false), s.sourceFor(h)
 	r.Primary = &openapi.FollowedPrimary{
 		Snapshot: copied.Name, Name: h.Volume.Name, Together: h.Together, Members: h.members(), Partners: h.Partners,
 		Policies: h.Volume.Specification().Policies, ClusterID: h.Cluster, Followed: h.Followed,
 		Parties: h.Volume.KnownParties(), PromotedIn: h.PromotedIn, BackedUp: h.BackedUp,
+		Moment: timeline.MomentOf(&Listed([]*Backup{b})[0]), Number: b.number, Target: s.Name,
 	}
 	if s.Record.Standby {
 		r.Primary.MovedFrom = recovery.MovedFrom(s.Record.Primary, r.Primary, s.Record.Together)
 	}
-	err = cmp.Or(err, s.addOrigin(ctx, r.Primary, to, h))
-	s.Record.Primary = r.Primary
 	return r, err
 }
 
-// maxOrigins is the limit of the API.
-const maxOrigins = 16
-
-// addOrigin records when a primary has begun, and from which series it was restored: an earlier volume's standby may
-// have the name here under which the guest expects this one. It lists the target, and so looks only once.
-func (s *Site) addOrigin(ctx context.Context, p *openapi.FollowedPrimary, to *run, h *header) (err error) {
-	own, origin := listing{to}, h.Origin
-	switch before := s.Record.Primary; {
-	case before != nil:
-		p.RestoredFrom, p.FirstBackupAt = before.RestoredFrom, before.FirstBackupAt
-	case origin == "":
-		own, err = s.list(ctx, to.series)
-	default:
-		var all map[string]listing
-		all, err = s.listAll(ctx, runsFolder)
-		own = all[to.series]
-		for _, series := range slices.Sorted(maps.Keys(all)) {
-			hasOrigin := slices.ContainsFunc(all[series], func(r *run) bool { return r.identity == origin })
-			if hasOrigin && series != to.series && len(p.RestoredFrom) < maxOrigins {
-				p.RestoredFrom = append(p.RestoredFrom, series)
-			}
-		}
-	}
-
-	if p.FirstBackupAt = cmp.Or(h.FirstBackupAt, p.FirstBackupAt); p.FirstBackupAt.IsZero() && len(own) > 0 {
-		p.FirstBackupAt = own[0].writtenAt() // a backup of an older release
-	}
-	return err
+// hasFollowed reports whether the record has a backup already, and with it the standby's rights and the number.
+func (s *Site) hasFollowed(to *run) bool {
+	has := s.recorded()
+	return to.identity == s.Record.Followed && !s.Record.Discard && has.Number > 0 && has.Name != ""
 }
 
-// undo makes the disk whole again after an interrupted follow, and returns the snapshots.
+// undo makes the disk whole again after an interrupted import, and returns the snapshots.
 func (s *Site) undo(ctx context.Context) (history, error) {
 	local, err := s.history(ctx)
 	if err == nil {
-		err = s.Volume.Undo(ctx, local.milestone())
+		err = s.Volume.Undo(ctx, local.anchor())
 	}
 	if err != nil {
 		return nil, err
 	}
 	return s.history(ctx)
-}
-
-// Follow imports the newest backup of its primary, and the stops before it. It returns nil if there is nothing to do.
-func (s *Site) Follow(ctx context.Context) (*Backup, error) {
-	for {
-		b, isStop, err := s.step(ctx)
-		if err != nil || !isStop || b == nil {
-			return b, err
-		}
-	}
-}
-
-// FollowOnce ends at the first stop, because Record.Frontiers are out of date by then.
-func (s *Site) FollowOnce(ctx context.Context) (*Backup, error) {
-	b, _, err := s.step(ctx)
-	return b, err
-}
-
-var errNoRight = errors.New("the standby may not have the backup")
-
-// step imports one backup. A stop that is damaged, or of a former owner, does not keep the standby from the newest.
-func (s *Site) step(ctx context.Context) (b *Backup, isStop bool, err error) {
-	b, err = s.follow(ctx, func(runs listing, local history, to *run) (*run, error) {
-		stop, err := s.firstStop(ctx, runs, local, to)
-		isStop = stop != nil
-		return cmp.Or(stop, to), err
-	})
-	if isStop && (errors.Is(err, ErrDamaged) || errors.Is(err, errNoRight)) {
-		b, err = s.follow(ctx, func(_ listing, _ history, to *run) (*run, error) { return to, nil })
-		return b, false, err
-	}
-	return b, isStop, err
-}
-
-// follow imports the backup that choose returns in place of the newest.
-func (s *Site) follow(ctx context.Context, choose func(listing, history, *run) (*run, error)) (*Backup, error) {
-	local, err := s.undo(ctx)
-	if err != nil {
-		return nil, err
-	}
-	runs, err := s.list(ctx, s.series())
-	if err == nil {
-		err = s.wantStandby(ctx, runs, local)
-	}
-	if err != nil {
-		return nil, err
-	}
-	if err := s.renewAlarms(ctx, runs); err != nil { // the import matters more, and the next one tries again
-		s.Feedback.Notef("the alarms about the backups of standby %s may be out of date: %v", s.Description.Name, err)
-	}
-
-	to, isGivenUp, err := s.next(ctx, runs, local.anchor())
-	if err != nil || to == nil || s.isOwn(to) {
-		return nil, err
-	}
-	if to, err = choose(runs, local, to); err != nil {
-		return nil, err
-	}
-	hold := func() {
-		_ = s.holdOnly(ctx, runs, s.Description.VolumeID, func(r *run) bool {
-			return r == to || (r.isBackup() && r.identity == s.Record.Followed)
-		})
-	}
-	if s.hasFollowed(to) {
-		hold()
-		return nil, nil
-	}
-
-	h, err := s.header(ctx, to)
-	s.markManifest(ctx, to, err)
-	if err != nil || (!isGivenUp && s.isBehind(runs, local, &manifest{run: to, header: h})) {
-		return nil, err
-	}
-	if err := s.wantRights(&h); err != nil {
-		return nil, fault.Mark(err, errNoRight)
-	}
-	if s.Record.Together != "" {
-		if err := s.report(ctx, openapi.ReportProtectionRequest{Importing: &to.time}); err != nil {
-			return nil, err
-		}
-	}
-	hold() // before the manifest is read, so that a sweep sees one of them
-	m, err := s.manifest(ctx, to)
-	if err != nil {
-		return nil, err
-	}
-	equal, err := s.wantNoOwnWrites(ctx, local, m)
-	if err == nil && !equal.has(to) { // else an earlier owner has imported the backup
-		err = s.apply(ctx, runs, local, equal, *m)
-	}
-	if err != nil {
-		return nil, err
-	}
-	r, err := s.followed(ctx, to, &m.header)
-	if err != nil {
-		return nil, err
-	}
-	return &Backup{run: to, header: m.header}, s.report(ctx, r)
 }
 
 // renewAlarms updates what a standby has reported about the target as a primary. Only a primary's backups would do that
@@ -201,47 +229,4 @@ func (s *Site) renewAlarms(ctx context.Context, runs listing) error {
 		return err
 	}
 	return s.report(ctx, openapi.ReportProtectionRequest{Damage: &damage, RetentionError: new("")})
-}
-
-// hasFollowed reports whether the record has a backup already, and with it the standby's rights.
-func (s *Site) hasFollowed(to *run) bool {
-	return to.identity == s.Record.Followed && !s.Record.Discard && s.Record.Source != nil
-}
-
-// wantNoOwnWrites returns snapshots that equal the disk, and whose data the other site has, or the user has given
-// up. Without one, it raises the alarm.
-func (s *Site) wantNoOwnWrites(ctx context.Context, local history, to *manifest) (history, error) {
-	safe := history{local.last(Snapshot.isImported), local.find(to.Followed)}
-	if s.Record.Discard {
-		safe = append(safe, local.last(Snapshot.isDemotion))
-	} else if at := local.anchor(); at.isDemotion() && to.Followed != at.identity() {
-		// The volume to which this one has handed over may have given way since.
-		if is, err := s.isTakenOver(ctx, at.identity()); err != nil {
-			return nil, err
-		} else if is {
-			safe = append(safe, at)
-		}
-	}
-	equal, err := s.Volume.Equal(ctx, slices.DeleteFunc(safe, func(s Snapshot) bool { return s.Name == "" }))
-	if err != nil || len(equal) > 0 {
-		return equal, err
-	}
-	text := fmt.Sprintf("it has writes that volume %s (%s) lacks, so it does not follow target %s",
-		to.Volume.Name, to.volumeID, s.Name)
-	split := fault.WithHint(fault.Mark(fmt.Errorf("volume %s: %s", s.Description.Name, text), ErrSplit), splitAdvice)
-	return nil, cmp.Or(s.report(ctx, openapi.ReportProtectionRequest{Split: &text}), split)
-}
-
-// apply imports what differs from a backup that equals the disk, or all data if there is no such backup.
-func (s *Site) apply(ctx context.Context, runs listing, local, equal history, to manifest) error {
-	base, err := s.newestReadable(ctx, runs.backups().where(equal.has))
-	if err != nil {
-		return err
-	}
-	if local.named(to.Snapshot).Name != "" {
-		to.Snapshot = recovery.SpareSnapshot(to.Snapshot)
-	}
-	_, total := differences(base, &to)
-	s.begin(total)
-	return s.export(ctx, base, &to, equal.find(cmp.Or(base.run, &run{}).identity), s.Volume.Import)
 }

@@ -28,13 +28,21 @@ const (
 	droppedSuffix = ".dropped"
 	// theManifest takes the place of a region's number in the marker of a damaged manifest.
 	theManifest = "manifest"
+	// An end of a writer's backups has one of these suffixes.
+	endSuffix, discardSuffix = ".end", ".discard"
+	// Earlier releases mark a run with these, and 0.12.0 reads them.
+	takenSuffix, discardedSuffix = ".taken", ".discarded"
 )
 
 // runPattern matches a run's name, and the suffix of a marker.
 var runPattern = regexp.MustCompile(
 	`^((\d{10})_([0-9a-f-]{36})_([0-9a-f]{16})_(\d{8}T\d{6}Z)_([a-z0-9._-]*)_([0-9a-f]{16}))(\.[a-z0-9-]+)?$`)
 
-// run is what a listing says about one attempt to make a backup. Names sort as numbers do.
+// endPattern matches the name of an end, and its suffix.
+var endPattern = regexp.MustCompile(`^((\d{10})_([0-9a-f-]{36}))(\.end|\.discard)$`)
+
+// run is what a listing says about one attempt to make a backup. Names sort as numbers do. An end is listed as a run
+// that has only a number, a writer and a marker.
 type run struct {
 	series, name string
 	number       int64
@@ -46,6 +54,10 @@ type run struct {
 	exists  bool // its manifest does, with a size
 	size    int64
 	markers []string // their suffixes
+
+	// ended says that an end covers the run, and discardNumber is the number of the first such end by a discard.
+	ended         bool
+	discardNumber int64
 }
 
 func newRun(series string, number int64, volumeID string, of Snapshot) *run {
@@ -101,6 +113,10 @@ func (t *Target) listAll(ctx context.Context, prefix string) (map[string]listing
 	visit := func(object string, size int64) {
 		series, name, _ := strings.Cut(strings.TrimPrefix(object, runsFolder), "/")
 		r, suffix := parseRun(series, name)
+		if m := endPattern.FindStringSubmatch(name); m != nil {
+			r, suffix = &run{series: series, name: m[1], volumeID: m[3]}, m[4]
+			r.number, _ = strconv.ParseInt(m[2], 10, 64) // it has ten digits
+		}
 		if r == nil || uuid.Validate(series) != nil {
 			return
 		}
@@ -125,6 +141,9 @@ func (t *Target) listAll(ctx context.Context, prefix string) (map[string]listing
 	for _, object := range slices.Sorted(maps.Keys(runs)) {
 		r := runs[object]
 		all[r.series] = append(all[r.series], r)
+	}
+	for _, runs := range all {
+		runs.applyEnds()
 	}
 	return all, nil
 }

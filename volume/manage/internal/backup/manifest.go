@@ -57,6 +57,10 @@ type header struct {
 	PromotedIn *string `json:"promoted_in,omitempty"`
 	// HandedOver says that the volume had followed a final backup before that promotion.
 	HandedOver bool `json:"handed_over,omitempty"`
+	// TookOver says that the volume has taken the place of the writer of Followed, by a switch or a failover.
+	TookOver bool `json:"took_over,omitempty"`
+	// Moment is the same in the backups of a guest's disks that fit together; "" before 0.13.0.
+	Moment string `json:"moment,omitempty"`
 	// Discarded says of a final backup that the user has given its writes up, and not handed them over.
 	Discarded bool `json:"discarded,omitempty"`
 	// MasterKey is the name of the master key of an encrypted volume. The backup does not depend on that key.
@@ -67,8 +71,8 @@ type header struct {
 	Source *openapi.StandbySource `json:"source,omitempty"`
 	// Policies are the volume's, which a new cluster lacks.
 	Policies []openapi.Policy `json:"policies,omitempty"`
-	// Members are the series of the group's other volumes; nil before 0.12.0. Partners are those that the policies
-	// back up to this target at the same moments.
+	// Members are the series of the group's other volumes; nil before 0.12.0. Partners are those that have a
+	// part in the moment.
 	Members  *[]string `json:"members,omitempty"`
 	Partners []string  `json:"partners,omitempty"`
 	// BackedUp are the members that have a backup in this target, at whatever moments, and are not exempt. It is nil

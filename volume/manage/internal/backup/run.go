@@ -5,24 +5,31 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/volumes/imported"
 	"github.com/gravenio/graven/internal/volumes/recovery"
 	"github.com/gravenio/graven/internal/volumes/schedule"
-	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/internal/volumes/timeline"
 	"github.com/gravenio/graven/volume/objects"
 )
 
 // writer makes one backup.
 type writer struct {
 	*Site
-	of    Snapshot
-	final bool
+	of Snapshot
+	// moment and partners are "" and nil unless the backup is part of a change of roles.
+	moment   string
+	partners []string
 	// discards is for a final backup.
-	discards bool
-	refresh  time.Duration
+	final, discards bool
+	// endsUntil is the number up to which the backups of all other writers end with this one.
+	endsUntil int64
+	refresh   time.Duration
 	// allows, unless nil, must accept the listing that follows the manifest.
 	allows func(context.Context, listing) error
 
@@ -33,7 +40,7 @@ type writer struct {
 }
 
 // switches reports whether the backup is part of a change of roles.
-func (w *writer) switches() bool { return w.final || w.allows != nil }
+func (w *writer) switches() bool { return w.moment != "" }
 
 // write returns the snapshot's backup, which may have existed.
 func (w *writer) write(ctx context.Context) (m *manifest, err error) {
@@ -43,16 +50,15 @@ func (w *writer) write(ctx context.Context) (m *manifest, err error) {
 	if w.runs, err = w.list(ctx, w.series()); err != nil {
 		return nil, err
 	}
-	if err := w.wantPrimary(); err != nil {
-		return nil, err
-	}
 	parent, err := w.inspectedParent(ctx)
 	if err != nil {
 		return nil, err
 	}
 	var base Snapshot
 	if parent.run != nil {
-		if base = w.local.find(parent.identity); base.ID == w.of.ID && !parent.needsAny(w.runs.damaged()) {
+		base = w.local.find(parent.identity)
+		needsOwn := w.endsUntil > 0 && (w.isForeign(parent.run) || parent.ended) // or the series would have no head
+		if base.ID == w.of.ID && !parent.needsAny(w.runs.damaged()) && !needsOwn {
 			w.existed = true
 			return parent, nil
 		}
@@ -160,18 +166,19 @@ func (w *writer) newManifest(size int64, parent *manifest) *manifest {
 		Version: manifestVersion, Object: r.object(), Volume: w.described(), Snapshot: w.of.Name, SnapshotID: w.of.ID,
 		Size: size, Parent: cmp.Or(parent.run, &run{}).identity, Followed: w.Record.Followed, Final: w.final,
 		MasterKey: w.MasterKey, Together: w.Record.Together, Source: w.Record.Source,
-		Policies: w.Policies, Partners: w.partners(), Cluster: w.Record.ClusterID, Members: w.Record.Members,
+		Policies: w.Policies, Partners: w.partnersOfMoment(), Cluster: w.Record.ClusterID, Members: w.Record.Members,
 		Origin: cmp.Or(parent.Origin, w.origin()), Discarded: w.discards, HandedOver: recovery.IsHandedOver(&w.Record),
-		SnapshotAt: w.of.lateTime(), BackedUp: w.backedUp(),
-		FirstBackupAt: cmp.Or(parent.FirstBackupAt, append(slices.Clone(w.runs), r)[0].writtenAt()),
+		SnapshotAt: w.of.lateTime(), BackedUp: w.backedUp(), Moment: w.momentOfSnapshot(), TookOver: w.recorded().TookOver,
+		FirstBackupAt: cmp.Or(parent.FirstBackupAt, append(w.runs.manifests(), r)[0].writtenAt()),
 		Salvaged:      cmp.Or(parent.Salvaged, w.salvaged()),
 	}}
 }
 
 // addPromotion records when, and in which group, the volume's current term as a primary has begun. The user may delete
-// the snapshot of the promotion, so each backup also takes that from the one before it.
+// the snapshot of the promotion, so each backup also takes that from the one before it. No timeline depends on it.
 func (w *writer) addPromotion(ctx context.Context, to *header) error {
-	if last := w.local.last(func(s Snapshot) bool { return s.isPromotion() || s.isImported() }); last.isPromotion() {
+	last := w.local.last(func(s Snapshot) bool { return s.isImported() || strings.HasPrefix(s.Name, timeline.Promoted) })
+	if !last.isImported() {
 		to.PromotedAt = last.Time.UTC()
 	}
 	if w.Record.Followed == "" {
@@ -215,20 +222,26 @@ func (w *writer) backedUp() *[]string {
 	return new(append([]string{}, w.Record.MembersIn[w.Name]...))
 }
 
-// partners leaves out those of a policy that makes no backups in this target: a restore would miss them. A switch of
-// sites is for all members with a backup here, also for those that were demoted a moment ago.
-func (w *writer) partners() (all []string) {
-	if w.final {
-		all = slices.Clone(w.Record.MembersIn[w.Name])
+// momentOfSnapshot tells a guest's snapshot from snapshots that a user has taken of each disk under one name. A job
+// gives the IDs of all its snapshots the same beginning. A policy uses no name twice.
+func (w *writer) momentOfSnapshot() string {
+	switch {
+	case w.switches():
+		return w.moment
+	case schedule.IsAutomatic(w.of.Name), timeline.IsOfSwitch(w.of.Name):
+		return timeline.Named(w.Record.ClusterID, w.of.Name)
 	}
-	for name, some := range w.Record.Partners {
-		isElsewhere := func(p openapi.Policy) bool { return p.Name == name && p.Backup != w.Name }
-		if !slices.ContainsFunc(w.Policies, isElsewhere) {
-			all = append(all, some...)
-		}
+	return timeline.Named(imported.MomentOf(w.of.ID), w.of.Name)
+}
+
+func (w *writer) partnersOfMoment() []string {
+	if w.switches() {
+		return w.partners
 	}
-	slices.Sort(all)
-	return slices.Compact(all)
+	if policy, _ := schedule.ParseSnapshot(w.of.Name); policy != "" {
+		return w.Record.Partners[policy]
+	}
+	return slices.Sorted(maps.Values(w.Record.Guest))
 }
 
 // staleness returns a function that reports whether a region's list has a damaged piece, or is due for a refresh.
@@ -249,7 +262,7 @@ func (w *writer) staleness() func(int32, []string) bool {
 // that the run has passed announce.
 func (w *writer) unfinished(ctx context.Context, parent string) (*manifest, pieceSet, error) {
 	r := w.runs.manifests().newest()
-	if r == nil || r.isDone() || !w.isOwn(r) || r.identity != w.of.identity() || w.switches() {
+	if r == nil || r.isDone() || r.ended || !w.isOwn(r) || r.identity != w.of.identity() || w.switches() {
 		return nil, nil, nil
 	}
 	sent, err := w.listPieces(ctx, r.series, r.name)

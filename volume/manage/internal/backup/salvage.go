@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -100,20 +99,19 @@ func (v *verifier) findOlder(ctx context.Context, b *Backup, m *manifest) error 
 		return err
 	}
 
-	discarded, err := v.discarded(ctx, runs)
-	if unlessDamage(err) != nil {
+	all, err := v.look(ctx, runs, 0)
+	if err != nil {
 		return err
 	}
-	if !discarded.has(m.name) { // this disk has never had those writes
-		runs = runs.where(func(r *run) bool { return !discarded.has(r.name) })
-	}
+	// Any backup outside its past has writes that this disk never had.
+	past := all.Past(all.Last(func(o *openapi.Backup) bool { return o.BackupID == m.id }))
 
 	b.older = map[int32][]string{}
-	for _, r := range slices.Backward(m.ancestors(runs)) {
+	for _, older := range slices.Backward(past[:max(0, len(past)-1)]) {
 		if len(open) == 0 {
 			break
 		}
-		donor, err := v.manifest(ctx, r)
+		donor, err := v.manifest(ctx, all.backupOf(older).run)
 		if unlessDamage(err) != nil {
 			return err
 		}
@@ -125,32 +123,6 @@ func (v *verifier) findOlder(ctx context.Context, b *Backup, m *manifest) error 
 		}
 	}
 	return nil
-}
-
-// ancestors returns the older backups of the same volume, those of the primary that it has followed, and those from
-// before that primary's first. Any other backup of the series has writes that this disk never had.
-func (m *manifest) ancestors(runs listing) listing {
-	older := runs.backups().where(func(r *run) bool { return r.name < m.name })
-	followed := older.where(func(r *run) bool { return r.identity == m.Followed }).newest()
-	primary := cmp.Or(m.Source, &openapi.StandbySource{}).VolumeID // "" before 0.11.0
-	if followed != nil {
-		primary = followed.volumeID
-	}
-	first := m.run
-	if i := slices.IndexFunc(older, func(r *run) bool { return r.volumeID == primary }); i >= 0 {
-		first = older[i]
-	}
-	return older.where(func(r *run) bool {
-		switch {
-		case r.volumeID == m.volumeID:
-			return true
-		case m.Followed == "", r.volumeID != primary && r.name > first.name:
-			return false
-		case followed == nil: // it was deleted
-			return m.PromotedAt.IsZero() || !r.time.After(m.PromotedAt)
-		}
-		return r.name <= followed.name
-	})
 }
 
 // takeFrom gives some regions the intact pieces of an older backup. It returns those that still lack a first piece.

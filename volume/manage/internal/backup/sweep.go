@@ -46,7 +46,7 @@ func (t *Target) Delete(ctx context.Context, backups []*Backup, all bool, notes 
 	if err != nil {
 		return err
 	}
-	if err := t.keepDiscarded(ctx, runs, backups); err != nil {
+	if err := t.keepEnds(ctx, runs); err != nil {
 		return err
 	}
 	doomed := runs.manifests().where(func(r *run) bool { return all && !r.isDone() && r.volumeID == writer })
@@ -73,7 +73,7 @@ func (t *Target) Clear(ctx context.Context, series string) (bool, error) {
 	if len(runs) == 0 || len(runs.backups()) > 0 {
 		return false, err
 	}
-	if err := each(ctx, runs, t.drop); err != nil {
+	if err := each(ctx, runs.where(func(r *run) bool { return r.id != "" }), t.drop); err != nil {
 		return true, err
 	}
 	return true, t.sweep(ctx, series)
@@ -181,7 +181,7 @@ func (t *Target) survey(ctx context.Context, series string) (listing, pieceSet, 
 func (t *Target) spentMarkers(runs listing, needed pieceSet) (names []string) {
 	for _, r := range runs {
 		for _, suffix := range r.markers {
-			counts := r.exists
+			counts := r.exists || (r.id == "" && len(runs.manifests()) > 0) // an end lasts as long as its series
 			if hold, ok := strings.CutPrefix(suffix, holdSuffix); ok {
 				counts = t.timeLeft(hold) > 0
 			} else if region, ok := damagedRegion(suffix); ok {

@@ -14,6 +14,7 @@ import (
 	caller "github.com/gravenio/graven/internal/auth/identity"
 	"github.com/gravenio/graven/internal/volumes/description"
 	"github.com/gravenio/graven/internal/volumes/imported"
+	"github.com/gravenio/graven/internal/volumes/recovery"
 	"github.com/gravenio/graven/internal/volumes/schedule"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/internal/feedback"
@@ -103,7 +104,7 @@ func (h history) position(of Snapshot) int {
 
 // Site is a volume with one of its targets.
 type Site struct {
-	// Target is nil for a forced promotion.
+	// Target is nil while a forced promotion does without it.
 	*Target
 	Volume      Volume
 	Description description.Description
@@ -116,8 +117,6 @@ type Site struct {
 	Feedback *feedback.Sink
 	// Caller is the user who has asked for the operation; zero for a policy.
 	Caller caller.Principal
-	// KeepsDisk says that the user of a promotion wants this site's disk, even if that may be a drill's.
-	KeepsDisk bool
 }
 
 func (s *Site) series() string { return cmp.Or(s.Record.Series, s.Description.VolumeID) }
@@ -127,8 +126,8 @@ func (s *Site) usesTarget(name string) bool {
 	return slices.ContainsFunc(s.Policies, func(p openapi.Policy) bool { return p.Backup == name })
 }
 
-// switchesElsewhere reports whether the volume has changed its role through another target. Only that target has the
-// final backups, and the other site may write there alone.
+// switchesElsewhere reports whether the volume changes its role through another target. Only that target has the final
+// backups, and the other site may write there alone.
 func (s *Site) switchesElsewhere() bool { return s.Record.Target != "" && s.Record.Target != s.Name }
 
 func (s *Site) isOwn(r *run) bool { return r.volumeID == s.Description.VolumeID }
@@ -141,14 +140,47 @@ func (s *Site) history(ctx context.Context) (history, error) {
 	return slices.DeleteFunc(all, func(s Snapshot) bool { return imported.IsMark(s.ID) }), err
 }
 
+// report changes the record in the control plane, and then in s.
 func (s *Site) report(ctx context.Context, r openapi.ReportProtectionRequest) error {
 	if s.Target != nil {
 		r.Target = s.Name
 	}
-	return s.Volume.Report(ctx, r)
+	if err := s.Volume.Report(ctx, r); err != nil {
+		return err
+	}
+	has := &s.Record
+	has.Standby, has.Discard = *cmp.Or(r.Standby, &has.Standby), *cmp.Or(r.Discard, &has.Discard)
+	has.Followed, has.Split = *cmp.Or(r.Followed, &has.Followed), *cmp.Or(r.Split, &has.Split)
+	has.Source, has.Primary = cmp.Or(r.Source, has.Source), cmp.Or(r.Primary, has.Primary)
+	has.Series = *cmp.Or(r.Series, &has.Series)
+	if r.Snapshot != nil {
+		has.Backups = slices.Clone(has.Backups)
+		i := slices.IndexFunc(has.Backups, func(b openapi.NewestBackup) bool { return b.Target == r.Target })
+		if i < 0 {
+			i, has.Backups = len(has.Backups), append(has.Backups, openapi.NewestBackup{Target: r.Target})
+		}
+		has.Backups[i].SnapshotID, has.Backups[i].TakenAt = r.SnapshotID, r.TakenAt
+	}
+	return nil
 }
 
-// take takes a snapshot whose name is a prefix, the time, and a part that the other site does not choose.
-func (s *Site) take(ctx context.Context, prefix string) (Snapshot, error) {
-	return s.Volume.Take(ctx, prefix+time.Now().UTC().Format(timeLayout)+":"+uuid.NewString()[:6])
+// switchName returns a name for the snapshots of one change of roles, which no other site chooses.
+func switchName(prefix string) string {
+	return prefix + time.Now().UTC().Format(timeLayout) + ":" + uuid.NewString()[:6]
+}
+
+// CanAnchor reports whether both sites have the snapshot. A standby must keep the newest such snapshot.
+func (s Snapshot) CanAnchor() bool { return recovery.Snapshot(s).IsShared() }
+
+// anchor returns the snapshot that the disk of a standby equals.
+func (h history) anchor() Snapshot { return h.last(Snapshot.CanAnchor) }
+
+// recorded returns what the volume has recorded of its anchor, or of an earlier one. It is empty without a record.
+func (s *Site) recorded() openapi.FollowedPrimary {
+	return *cmp.Or(s.Record.Primary, &openapi.FollowedPrimary{})
+}
+
+// formerPrimary returns the ID of the volume that this one has followed last, or "".
+func (s *Site) formerPrimary() string {
+	return cmp.Or(s.Record.Source, &openapi.StandbySource{}).VolumeID
 }

@@ -13,12 +13,14 @@ import (
 
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/volumes/recovery"
+	"github.com/gravenio/graven/internal/volumes/timeline"
 	"github.com/gravenio/graven/internal/words"
+	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/internal/feedback"
 )
 
 // A query finds a whole series, to which a volume and its promoted standbys have written. Deletions and restores
-// must tell these writers apart: a standby may have been promoted only for a drill.
+// must tell these writers apart.
 
 // writersNamed returns the IDs of the volumes that have an ID or a name. A former name counts only if it is no
 // volume's last name.
@@ -99,66 +101,28 @@ func (t *Target) WarnOfFormerSeries(ctx context.Context, q Query, deleted *Backu
 	}
 }
 
-// Newest returns, of what FindExactly has found, the newest state of the named volume, and a warning. If the cluster
-// has that volume as a primary, its past decides. Otherwise it is the volume's own newest backup, unless the volume has
-// handed over. What a site has discarded counts only if the site's own ID is named. If the name may mean another site's
-// backup, the backup comes with an error that lists the choices.
-func Newest(found []*Backup, volume string, here recovery.Here) (_ *Backup, warning string, _ error) {
-	// The series is also the ID of its first writer, but lists and errors offer it in place of an ambiguous name.
-	if own := writtenBy(found, []string{volume}); len(own) > 0 && volume == own[0].series {
-		volume = own[len(own)-1].Volume.Name
-	}
-	return newestOf(found, volume, here)
-}
-
-func newestOf(found []*Backup, volume string, here recovery.Here) (_ *Backup, warning string, _ error) {
-	listed := Listed(found)
-	var states []*Backup
-	for _, i := range recovery.States(listed, here) {
-		states = append(states, found[i])
-	}
-	goesOn := func(b *Backup) bool { return !b.Final && !recovery.HasHandedOver(listed, slices.Index(found, b)) }
-
-	if own := writtenBy(found, []string{volume}); here.Volume == nil && len(own) > 0 && volume != own[0].series {
-		if last := own[len(own)-1]; goesOn(last) || last.isDiscarded() {
-			return last, laterThan(last, states), nil
+// Newest returns, of what FindExactly has found, the backup that a volume's name or ID means. A writer's ID means that
+// writer, unless it is also the series. Otherwise the cluster's primary of the series decides, if there is one, and else
+// the only head.
+func Newest(found []*Backup, volume string, primary *recovery.Volume) (*Backup, error) {
+	series := timeline.Of(Listed(found))
+	var b *openapi.Backup
+	switch heads := series.Heads(); {
+	case volume != found[0].series && series.Newest(volume) != nil:
+		b = series.Newest(volume)
+	case primary != nil:
+		b = cmp.Or(series.Newest(primary.ID), series.Followed(primary.ID, primary.Protection.Followed))
+		if b != nil && b.VolumeID == primary.ID && b.Ended && b.Followed != primary.Protection.Followed {
+			b = series.Followed(primary.ID, primary.Protection.Followed) // it has no backup since its promotion
 		}
+	case len(heads) == 1:
+		b = heads[0]
 	}
-	if len(states) == 0 { // such as a backup that the user has named
-		last := found[len(found)-1]
-		if last.isDiscarded() {
-			warning = "its site has given this backup up with `demote --discard`"
-		}
-		return last, warning, nil
+	if b == nil {
+		err := fault.Invalidf("volume %s: %s; name the backup that you want", volume, series.DescribeSplit())
+		return nil, fault.Mark(err, ErrSplit)
 	}
-
-	b := states[len(states)-1]
-	own := writtenBy(states, writersNamed(states, volume))
-	if n := len(own); here.Volume == nil && n > 0 && goesOn(own[n-1]) && !hasGivenWay(found, own[n-1]) {
-		b = own[n-1]
-	}
-	i := slices.Index(found, b)
-	if why := cmp.Or(recovery.Contest(listed, here, i), laterThan(b, states)); why != "" {
-		return b, "", fault.Invalidf("volume %s: %s; name the backup that you want, such as %s@%s",
-			cmp.Or(b.Volume.Name, volume), why, b.series, b.id)
-	}
-	return b, recovery.GivenUp(listed, here, i), nil
-}
-
-// laterThan describes the later backups if a backup is not the newest of some states, and else "".
-func laterThan(b *Backup, states []*Backup) string {
-	if len(states) == 0 || states[len(states)-1].name <= b.name {
-		return ""
-	}
-	last := states[len(states)-1]
-	return fmt.Sprintf("volume %s at another site has later backups of it, until %s; unless that is a drill, "+
-		"restore %s@%s", last.Volume.Name, words.Time(last.time), last.series, last.id)
-}
-
-// hasGivenWay reports whether a backup's volume has ended with `demote --discard`.
-func hasGivenWay(all []*Backup, b *Backup) bool {
-	own := writtenBy(all, []string{b.volumeID})
-	return own[len(own)-1].isDiscarded()
+	return found[slices.Index(series, b)], nil
 }
 
 // HasSeveralWriters reports whether a standby has been promoted, and has written one of the backups.
@@ -175,7 +139,13 @@ func (t *Target) MayFollow(ctx context.Context, q Query, b *Backup) error {
 	if err != nil {
 		return err
 	}
-	if newest, _, _ := newestOf(series, b.volumeID, recovery.Here{}); q.permits(newest) {
+	heads := timeline.Of(Listed(series)).Heads()
+	isForeign := func(o *Backup) bool {
+		head := heads.Newest(o.volumeID)
+		return head != nil && head.BackupID == o.id && !q.permits(o)
+	}
+	if own := writtenBy(series, []string{b.volumeID}); len(own) > 0 && q.permits(own[len(own)-1]) &&
+		!slices.ContainsFunc(series, isForeign) {
 		return nil
 	}
 	return fault.Invalidf("volume %s has another owner now, so you can't follow it: restore the backup without "+
