@@ -37,6 +37,21 @@ type state struct {
 	backup            *openapi.Backup
 	// members are the series of the guest's other disks that have backups.
 	members []string
+	// recorded is the moment that a standby has recorded for the snapshot, or "".
+	recorded string
+}
+
+func (s state) mates() []string { return slices.Concat(s.Partners, s.members) }
+
+// contradicts reports whether two states can't be of one moment, although their snapshots may have one name. Before
+// 0.13.0, only the times of two backups show that the name was used again.
+func (s state) contradicts(o state) bool {
+	differ := func(a, b string) bool { return a != b && a != "" && b != "" }
+	isNamed := s.Moment != timeline.Alone && o.Moment != timeline.Alone
+	if s.backup == nil || o.backup == nil {
+		return differ(s.cluster, o.cluster) || (isNamed && differ(s.recorded, o.recorded))
+	}
+	return isNamed && s.backup.Moment == "" && s.Moment == o.Moment && s.time.Sub(o.time).Abs() > time.Minute
 }
 
 // newest returns the zero value for a disk without a state.
@@ -99,7 +114,7 @@ func (d *disk) result() openapi.Verdict {
 	if !d.isPlanned() && v.State != openapi.VerdictExists {
 		v.Warnings = nil
 	}
-	if d.at < 0 {
+	if d.at < 0 || v.Reason == TakesOver {
 		return v
 	}
 
@@ -143,6 +158,13 @@ func namesOf(all []*disk) (names []string) {
 		names = append(names, d.label())
 	}
 	return names
+}
+
+func seriesOf(all []*disk) (series []string) {
+	for _, d := range all {
+		series = append(series, d.series)
+	}
+	return series
 }
 
 // listOf returns an optional list of the API.

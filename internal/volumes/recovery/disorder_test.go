@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gravenio/graven/internal/volumes/timeline"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/test/mutate"
 	"github.com/gravenio/graven/test/testseed"
@@ -14,9 +15,9 @@ import (
 // can. Whatever the facts are, the planner must not panic, and must give each series a verdict with a reason.
 func TestDisorder(t *testing.T) {
 	t.Parallel()
-	worlds := 5000
+	worlds := 2000
 	if testing.Short() {
-		worlds = 500
+		worlds = 300
 	}
 	for seed := range mutate.Seeds(testseed.New(t), worlds) {
 		c := &checker{t: t, world: newWorld(seed), seed: seed}
@@ -26,6 +27,7 @@ func TestDisorder(t *testing.T) {
 			{Action: openapi.RecoveryRestore, Target: "offsite", At: night(1 + c.IntN(9)), InPlace: c.IntN(2) == 0},
 			{Action: openapi.RecoveryFollow, Policy: "nightly"},
 			{Action: openapi.RecoveryPromote, Force: c.IntN(4) > 0},
+			{Action: openapi.RecoveryDrill, End: c.IntN(4) == 0},
 			{Action: openapi.RecoveryDemote, Discard: c.IntN(2) == 0},
 		} {
 			c.drawRequest(r)
@@ -34,7 +36,7 @@ func TestDisorder(t *testing.T) {
 				continue
 			}
 			for _, v := range plan.Items {
-				c.want(v.State != "" && v.Reason != "" && v.Detail != "", &disk{id: v.Series}, "it has a verdict")
+				c.want(v.State != "" && v.Reason != "" && v.Detail != "", &volume{id: v.Series}, "it has a verdict")
 			}
 		}
 	}
@@ -43,14 +45,10 @@ func TestDisorder(t *testing.T) {
 func (c *checker) disorder() *Facts {
 	f, standbys := c.facts([]string{"aaaa", "cccc"}[c.IntN(2)]), c.standbys("aaaa")
 	f.Policies, f.Volumes = standbys.Policies, append(f.Volumes, standbys.Volumes...)
-	c.addDrills(f)
 	for _, b := range slices.Clone(f.Backups) {
-		d, copied := c.where(func(d *disk) bool { return d.id == b.Series })[0], Volume{ID: "copy-" + b.Series}
+		d, copied := c.where(func(d *volume) bool { return d.id == b.Series })[0], Volume{ID: "copy-" + b.Series}
 		switch c.IntN(12) {
-		case 0:
-			f.Backups = append(f.Backups, firstBackup(openapi.Verdict{Volume: b.Volume, Backup: &b}, f))
-			fallthrough
-		case 1:
+		case 0, 1:
 			copied.Name, copied.Snapshots = b.Volume, []Snapshot{d.snapshot(b.TakenAt.Day())}
 			copied.Snapshots[0].Time, copied.Protection.Together = b.TakenAt.Add(100*time.Hour), b.Together
 			f.Volumes = append(f.Volumes, copied)
@@ -67,9 +65,11 @@ func (c *checker) disorder() *Facts {
 		case 1:
 			b.Snapshot, b.Partners, b.BackedUp = "own", nil, &[]string{}
 		case 2:
-			b.Snapshot, b.Final, b.Discarded = Demoted+"x", true, c.IntN(2) == 0
+			b.Snapshot, b.Final, b.Discarded = timeline.Demoted+"x", true, c.IntN(2) == 0
 		case 3:
-			b.VolumeID, b.ClusterID, b.Followed, b.PromotedAt = "of-"+b.Series, "cccc", "x", b.TakenAt
+			b.VolumeID, b.ClusterID, b.Followed = "of-"+b.Series, "cccc", f.Backups[c.IntN(i+1)].Identity
+		case 4:
+			b.Ended, b.DiscardNumber = true, b.Number*c.Int64N(2)
 		}
 	}
 

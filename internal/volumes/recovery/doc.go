@@ -1,6 +1,6 @@
 // Package recovery decides what each volume gets in a restore, as a new standby, in a change of roles, or in a drill.
-// The commands, the API servers and the owners of promotions all ask [Plan], which does no I/O. Package timeline has the
-// terms, and looks the facts up.
+// The commands, the API servers and the owners of promotions all ask [Plan], which does no I/O. Package timeline has
+// the terms, and looks the facts up.
 //
 // # What it promises
 //

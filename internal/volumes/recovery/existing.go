@@ -58,12 +58,11 @@ func (p *planner) keep(d *disk) {
 	if v == nil || p.InPlace || d.verdict.JobID != "" {
 		return
 	}
-	hasRival := slices.ContainsFunc(d.backups.Heads(), func(b *openapi.Backup) bool { return b.VolumeID != v.ID })
 	switch {
 	case d.isRestored() && d.origin != nil && !p.permits(d.origin):
 		d.fail(NameTaken, "the cluster has it, from a backup after the chosen time: to replace its disk, add "+
 			"--in-place; to keep it, add --except %s", d.name)
-	case d.isRestored() && p.TakeOver && hasRival && v.series() == d.series:
+	case d.isRestored() && p.TakeOver && len(d.rivals()) > 0 && v.series() == d.series:
 		d.fail(split, "the cluster has it, and has not taken it over: run `graven volume promote %s --force "+
 			"--of-cluster this`", d.name)
 	case slices.ContainsFunc(v.Snapshots, func(s Snapshot) bool { return IsSalvaged(s.Name) && s.IsShared() }):
@@ -91,7 +90,9 @@ func (p *planner) restoreOf(d *disk) *openapi.Job {
 
 // joinJob has a run wait for the job of an earlier run.
 func (p *planner) joinJob(d *disk, job *openapi.Job) {
-	i := slices.IndexFunc(d.states, func(at state) bool { return job.Request.Backup == d.series+"@"+at.backup.BackupID })
+	i := slices.IndexFunc(d.states, func(at state) bool {
+		return job.Request.Backup == d.series+"@"+at.backup.BackupID
+	})
 	if i < 0 || job.Request.Standby != p.makesStandbys() || (p.InPlace && i != d.at) {
 		d.fail(inUse, "job %s restores to it, perhaps from another backup: wait for that job, or cancel it", job.JobID)
 		return
@@ -109,13 +110,13 @@ func (d *disk) hasSnapshot() bool {
 
 // addVolumes adds the cluster's volumes of which the target knows nothing.
 func (p *planner) addVolumes() {
-	isKnown := map[*Volume]bool{}
+	isKnown, isHere := map[*Volume]bool{}, p.cluster == "" || p.cluster == p.ClusterID
 	for _, d := range p.all {
 		isKnown[d.volume] = true
 	}
 	for i := range p.Facts.Volumes {
 		v := &p.Facts.Volumes[i]
-		if !v.IsDeleted() && !isKnown[v] && p.bySeries[v.series()] == nil && (p.cluster == "" || p.cluster == p.ClusterID) {
+		if !v.IsDeleted() && !isKnown[v] && p.bySeries[v.series()] == nil && isHere {
 			p.add(v.series(), v.Name, v)
 		}
 	}
@@ -130,7 +131,7 @@ func (p *planner) needsBackup(v *Volume, target string) bool {
 	})
 }
 
-// joinGuestsOfToday also counts a volume's present group as its guest, which would be torn if only some disks went back.
+// joinGuestsOfToday also counts a volume's present group as its guest, which is torn if only some disks go back.
 func (p *planner) joinGuestsOfToday() {
 	byVolume := map[*Volume]*disk{}
 	for _, d := range p.all {

@@ -11,8 +11,8 @@ import (
 	"github.com/gravenio/graven/openapi"
 )
 
-// A standby gets its group from a backup, but the cluster may use that group's name for another guest. This file chooses
-// the groups of new standbys, and of standbys whose primaries have moved.
+// A standby gets its group from a backup, but the cluster may use that group's name for another guest. This file
+// chooses the groups of new standbys, and of standbys whose primaries have moved.
 
 // GroupOf returns the group for a standby. That is the group of its guest's other disks in this cluster, whose name may
 // be from before a switch of sites. The first disk gets its primary's, with a suffix if another guest of this cluster
@@ -98,10 +98,18 @@ func IsGroupOf(together string, primary *openapi.FollowedPrimary) bool {
 
 // planGroups gives the new standbys their groups, also beside those that this plan creates.
 func (p *planner) planGroups() {
-	byGroup := map[string][]Volume{}
+	// Many tenants may use one name for their groups. Of the volumes that GroupOf can't tell apart, one is enough.
+	byGroup, isNoted := map[string][]Volume{}, map[[2]string]bool{}
+	note := func(v *Volume) {
+		if key := [2]string{v.Protection.Together, v.recorded().ClusterID}; !isNoted[key] {
+			isNoted[key], byGroup[key[0]] = true, append(byGroup[key[0]], *v)
+		}
+	}
 	for i := range p.Facts.Volumes {
 		v := &p.Facts.Volumes[i]
-		byGroup[v.Protection.Together] = append(byGroup[v.Protection.Together], *v)
+		if !v.IsDeleted() && (v.Protection.Primary != nil || !p.isBeingImported(v.Name)) {
+			note(v)
+		}
 	}
 	for _, d := range where(p.all, (*disk).isPlanned) {
 		b := d.newest().backup
@@ -120,8 +128,7 @@ func (p *planner) planGroups() {
 			d.verdict.Together = together
 			d.warn("its group is called %s here, because the name %s is taken", together, b.Together)
 		}
-		has := openapi.Protection{Together: together, Primary: primary}
-		byGroup[together] = append(byGroup[together], Volume{ID: d.series, Protection: has})
+		note(&Volume{ID: d.series, Protection: openapi.Protection{Together: together, Primary: primary}})
 	}
 }
 

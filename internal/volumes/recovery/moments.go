@@ -38,12 +38,14 @@ func (p *planner) chooseMoments() {
 
 	for _, d := range counting {
 		at := d.current()
-		for _, o := range p.disksOf(slices.Concat(at.Partners, at.members)) {
-			isListed := slices.Contains(o.current().Partners, d.series) || slices.Contains(o.current().members, d.series)
+		for _, o := range p.disksOf(at.mates()) {
+			isListed := slices.Contains(o.current().mates(), d.series)
 			if theirs := disks.Counterpart(o.series, at.Point); isListed || o.at < 0 || o.at == theirs {
 				join(d, o)
 			} else if o.at > theirs && (theirs >= 0 || slices.Contains(at.Partners, o.series)) {
-				d.hasLeft = true
+				// An interrupted restore has brought only the other disk back, which has made backups since.
+				awaits := theirs >= 0 && o.origin != nil && o.states[theirs].backup == o.origin && !p.InPlace
+				d.hasLeft = d.hasLeft || !awaits
 			}
 		}
 		for _, o := range p.disksOf(d.newest().Partners) { // such as a new disk without a backup
@@ -69,10 +71,9 @@ func (p *planner) disksOf(series []string) (all []*disk) {
 func (p *planner) refuseMoments() {
 	for _, d := range where(p.open(), func(d *disk) bool { return !p.Apart && d.verdict.JobID == "" }) {
 		at := d.current()
-		unfit := where(p.disksOf(slices.Concat(at.Partners, at.members)), func(o *disk) bool {
+		unfit := where(p.disksOf(at.mates()), func(o *disk) bool {
 			isClose := at.time.Sub(o.current().time).Abs() <= seconds(p.MaxStepBackSeconds) && p.MaxStepBackSeconds > 0
-			isOfTwoSites := at.backup == nil && at.cluster != "" && cmp.Or(o.current().cluster, at.cluster) != at.cluster
-			return o.guest == d.guest && o.at >= 0 && ((!p.fits(d, o) && !isClose) || isOfTwoSites)
+			return o.guest == d.guest && o.at >= 0 && ((!p.fits(d, o) && !isClose) || at.contradicts(o.current()))
 		})
 		switch {
 		case d.at < 0:
@@ -81,11 +82,16 @@ func (p *planner) refuseMoments() {
 		case len(unfit) > 0:
 			d.fail(noCommonMoment, "it was not taken at one moment with %s of its guest: %s",
 				words.List(namesOf(unfit)), apartRemedy)
-		case d.stepBack() > p.limitOf(d) && !slices.ContainsFunc(d.guest.disks, (*disk).isRestored):
+		case d.stepBack() > p.limitOf(d) && !slices.ContainsFunc(d.guest.disks, (*disk).hasItsMoment):
 			d.fail(largeStep, "the newest moment of its whole guest is %s, so it would lose %s of writes: to accept "+
 				"that, add --max-step-back %[2]s; %s", words.Time(at.time), roundedUp(d.stepBack()), apartRemedy)
 		}
 	}
+}
+
+// hasItsMoment reports whether an earlier restore has given the disk the chosen backup.
+func (d *disk) hasItsMoment() bool {
+	return d.isRestored() && d.origin != nil && d.origin == d.current().backup
 }
 
 // limitOf returns how far a disk may step back: as far as it can be behind while all is well.

@@ -46,12 +46,22 @@ func (p *planner) resolveNames() {
 			}
 		}
 	}
-	for _, d := range p.all {
-		if winner := winners[d]; winner != nil && !p.makesStandbys() {
-			p.settleLoser(d, winner)
+	losers := where(p.all, func(d *disk) bool { return winners[d] != nil && !p.makesStandbys() })
+	for _, d := range losers {
+		p.refuseLoser(d, winners[d])
+	}
+	for _, d := range losers {
+		if slices.ContainsFunc(d.guest.disks, (*disk).hasFailed) {
+			continue
+		}
+		for _, o := range where(d.guest.disks, (*disk).isNew) { // they must not join the winner's guest
+			o.skip(namesake, "%s of its guest has lost its name to series %s: %s", d.name, winners[d].series,
+				o.howToRestore())
 		}
 	}
 }
+
+func (d *disk) isNew() bool { return d.isOpen() && d.volume == nil && len(d.backups) > 0 }
 
 // claimants returns the disks that have a right to their common name, at least one.
 func (p *planner) claimants(all []*disk) []*disk {
@@ -86,53 +96,47 @@ func (p *planner) isLater(d, o *disk) bool {
 		cmp.Compare(d.series, o.series)) > 0
 }
 
-// settleLoser decides what the loss of its name means for a disk's guest.
-func (p *planner) settleLoser(d, winner *disk) {
-	mates := where(d.guest.disks, func(o *disk) bool { return o.isOpen() && o.volume == nil })
+// refuseLoser fails a disk that has lost its name, if the user can't expect its guest to be left out.
+func (p *planner) refuseLoser(d, winner *disk) {
+	hasMates := slices.ContainsFunc(d.guest.disks, (*disk).isNew)
 	isOtherOwners := !shareParty(d.spec.Owner, d.spec.Groups, winner.spec.Owner, winner.spec.Groups)
 	switch {
-	case winner.verdict.Reason == NotChosen && isOtherOwners,
+	case winner.verdict.Reason == NotChosen && isOtherOwners, winner.guest == d.guest && hasMates,
 		slices.ContainsFunc(d.guest.disks, func(o *disk) bool { return o.isOpen() && o.volume != nil && p.InPlace }),
-		len(mates) > 0 && d.site() == winner.site() && winner.spec.Together != d.spec.Together:
+		hasMates && d.site() == winner.site() && winner.spec.Together != d.spec.Together:
 		d.fail(NameTaken, "its name belongs to series %s: %s; then add --except %s", winner.series, d.howToRestore(),
 			d.series)
-	default:
-		for _, o := range mates { // they must not join the winner's guest
-			o.skip(namesake, "%s of its guest has lost its name to series %s: %s", d.name, winner.series,
-				o.howToRestore())
-		}
 	}
 }
 
 // keepGuestsApart applies the same order to the names of groups, so that no disk joins another cluster's guest.
 func (p *planner) keepGuestsApart() {
-	sites := map[string]map[string][]*disk{} // by the names of groups, and then by clusters
-	for _, d := range where(p.all, func(d *disk) bool { return d.isOpen() && d.volume == nil && d.site() != "" }) {
-		if sites[d.spec.Together] == nil {
-			sites[d.spec.Together] = map[string][]*disk{}
-		}
-		sites[d.spec.Together][d.site()] = append(sites[d.spec.Together][d.site()], d)
+	mayJoin := func(d *disk) bool {
+		return d.volume == nil && d.site() != "" && d.spec.Together != "" &&
+			!slices.ContainsFunc(d.guest.disks, func(o *disk) bool { return o.isSplit })
 	}
-	for _, d := range p.open() {
-		together := d.spec.Together
+	fresh, byParty := where(p.open(), mayJoin), map[party][]*disk{}
+	for _, d := range fresh {
+		for _, key := range partiesOf(d.spec.Together, d.spec.Owner, d.spec.Groups) {
+			byParty[key] = append(byParty[key], d)
+		}
+	}
+	for _, d := range fresh {
 		isHere := slices.ContainsFunc(d.guest.disks, func(o *disk) bool { return o.volume != nil })
-		if together == "" || isHere || p.cluster != "" || d.site() == "" || d.site() == p.ClusterID {
+		if isHere || p.cluster != "" || d.site() == p.ClusterID {
 			continue
 		}
-		isRival := func(v *Volume) bool {
+		isOwn := func(v *Volume) bool {
 			o := p.bySeries[v.series()]
-			isOfSite := o != nil && o.backups.OfCluster(d.site()) != nil
-			return !isOfSite && shareParty(v.Owner, v.parties(), d.spec.Owner, d.spec.Groups)
+			return o == nil || o.backups.OfCluster(d.site()) == nil
 		}
-		if slices.ContainsFunc(p.byGroup[together], isRival) {
-			d.fail(ambiguous, "it would join this cluster's own guest %s: to restore it anyway, add --of-cluster %.8s; "+
-				"to do without it, add --of-cluster this", together, d.site())
-		}
-		for site, theirs := range sites[together] {
-			if site != d.site() && slices.ContainsFunc(theirs, func(o *disk) bool {
-				return shareParty(o.spec.Owner, o.spec.Groups, d.spec.Owner, d.spec.Groups)
-			}) {
-				d.fail(ambiguous, "several clusters have a guest %s: choose one with --of-cluster", together)
+		isForeign := func(o *disk) bool { return o.guest != d.guest && o.site() != d.site() }
+		for _, key := range partiesOf(d.spec.Together, d.spec.Owner, d.spec.Groups) {
+			if slices.ContainsFunc(byParty[key], isForeign) {
+				d.fail(ambiguous, "several clusters have a guest %s: choose one with --of-cluster", key.together)
+			} else if slices.ContainsFunc(p.byParty[key], isOwn) {
+				d.fail(ambiguous, "it would join this cluster's own guest %s: to restore it anyway, add "+
+					"--of-cluster %.8s; to do without it, add --of-cluster this", key.together, d.site())
 			}
 		}
 	}

@@ -88,7 +88,7 @@ func (p *planner) warnOfWeakerPolicies(fresh []*disk) {
 			}
 			isCompared[own.Name] = true
 			if lacks := shortfalls(own, former); len(lacks) > 0 {
-				d.warn("this cluster's policy %d has %d, unlike the policy of that name at the other cluster: see "+
+				d.warn("this cluster's policy %s has %s, unlike the policy of that name at the other cluster: see "+
 					"`graven policy ls`", own.Name, words.List(lacks))
 			}
 		}
@@ -115,8 +115,8 @@ func (p *planner) warnOfLostDefault(fresh []*disk) {
 	}
 	for _, d := range slices.Backward(fresh) {
 		if i := slices.IndexFunc(d.policies, isDefault); i >= 0 && d.site() != p.ClusterID {
-			d.warn("its policy %d was the default of its cluster, but new volumes here get no policy: "+
-				"`graven policy set %[1]d --default` changes that", d.policies[i].Name)
+			d.warn("its policy %s was the default of its cluster, but new volumes here get no policy: "+
+				"`graven policy set %[1]s --default` changes that", d.policies[i].Name)
 			return
 		}
 	}

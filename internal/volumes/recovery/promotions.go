@@ -10,12 +10,17 @@ import (
 
 const stillImported = "its first backup is still being imported: repeat the command when that job has ended"
 
+// isBeingImported reports whether a job is making a volume a standby.
+func (p *planner) isBeingImported(name string) bool {
+	return slices.ContainsFunc(p.jobsOf[name], func(job *openapi.Job) bool { return job.Request.Standby })
+}
+
 // planPromotions reads no target for a standby. Its job finds out whether the other site has been demoted.
 func (p *planner) planPromotions() {
 	drills := p.Action == openapi.RecoveryDrill
 	for _, d := range p.open() {
 		switch has := &d.volume.Protection; {
-		case !has.Standby && slices.ContainsFunc(p.jobsOf[d.name], func(j *openapi.Job) bool { return j.Request.Standby }):
+		case !has.Standby && p.isBeingImported(d.name):
 			d.fail(unfinished, stillImported)
 		case !has.Standby && drills && len(p.Request.Volumes) > 0:
 			d.fail(isStandby, "it is no standby: `graven volume clone` copies a snapshot of a primary")
@@ -28,8 +33,8 @@ func (p *planner) planPromotions() {
 		case p.Force && p.OfCluster == "" && has.Split != "":
 			d.fail(split, "%s: choose a site with --of-cluster", has.Split)
 		case p.Force && p.OfCluster == "" && has.Discard:
-			d.fail(split, "it has not followed since `demote --discard`, so it has the writes that were to be given up: "+
-				"wait for the other site's next backup, or choose a site with --of-cluster")
+			d.fail(split, "it has not followed since `demote --discard`, so it has the writes that were to be "+
+				"given up: wait for the other site's next backup, or choose a site with --of-cluster")
 		default:
 			p.refuseBusy(d)
 		}
@@ -74,8 +79,9 @@ func (p *planner) keepPrimary(d *disk) {
 	switch isAsked := v.mayHaveRival() || !p.choosesMany(); {
 	case why == "" && p.OfCluster == "":
 	case p.OfCluster != ThisCluster:
-		d.fail(split, "it is a primary already, but %s: to keep its disk, add --force --of-cluster this; for the other "+
-			"site's, first run `graven volume demote %s --discard`", cmp.Or(why, "the request names another site"), v.Name)
+		d.fail(split, "it is a primary already, but %s: to keep its disk, add --force --of-cluster this; for the "+
+			"other site's, first run `graven volume demote %s --discard`",
+			cmp.Or(why, "the request names another site"), v.Name)
 		return
 	case p.Force && len(targets) > 0 && (v.Protection.Split != "" || (isAsked && !v.recorded().TookOver)):
 		d.verdict.Targets = slices.Compact(slices.Sorted(slices.Values(targets)))
@@ -107,8 +113,14 @@ func (p *planner) refuseWrongNames() {
 // planForce rolls no disk of a guest back if one of them may have writes of its own, as after a demotion without its
 // final snapshot.
 func (p *planner) planForce() {
+	listers := map[string][]*disk{} // by the series that their records list
+	for _, d := range p.all {
+		for _, series := range d.volume.recorded().Partners {
+			listers[series] = append(listers[series], d)
+		}
+	}
 	for _, d := range where(p.all, func(d *disk) bool { return !d.isIgnored }) {
-		p.addSnapshots(d)
+		d.addSnapshots(where(listers[d.series], func(o *disk) bool { return p.bySeries[o.series] == o }))
 	}
 	isWritten := map[*guest]bool{}
 	for _, d := range p.open() {

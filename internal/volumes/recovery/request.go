@@ -2,6 +2,7 @@ package recovery
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/gravenio/graven/internal/volumes/schedule"
@@ -82,7 +83,7 @@ func Plan(r *Request, f *Facts) (*openapi.RecoveryPlan, error) {
 	isKnown := map[string]bool{}
 	for _, d := range p.all {
 		isKnown[d.name], isKnown[d.series], isKnown[cmp.Or(d.volume, &Volume{}).ID] = true, true, true
-		for _, series := range d.newest().Partners {
+		for _, series := range slices.Concat(d.newest().Partners, cmp.Or(d.volume, &Volume{}).recordedMates()) {
 			isKnown[series] = true
 		}
 	}

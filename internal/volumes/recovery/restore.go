@@ -25,6 +25,8 @@ func (p *planner) planRestore() error {
 	for _, d := range p.all {
 		d.isIgnored = d.isIgnored || p.excepts(d)
 	}
+	p.addMissing()
+	p.acceptStepsBack()
 	p.chooseMoments()
 	if p.InPlace {
 		p.addVolumes()
@@ -87,7 +89,11 @@ func (p *planner) isChosen(d *disk) bool {
 	if b := d.current().backup; b != nil {
 		groups = append(groups, b.Together)
 	}
-	if d.volume != nil && p.InPlace && (d.hasLeft || d.volume.Protection.Standby) {
+	isRetired := slices.ContainsFunc(groups, func(together string) bool { // its group has only other disks today
+		isIn := func(o *disk) bool { return o.volume != nil && o.volume.Protection.Together == together }
+		return together != "" && len(p.byGroup[together]) > 0 && !slices.ContainsFunc(d.guest.disks, isIn)
+	})
+	if d.volume != nil && p.InPlace && (d.hasLeft || isRetired || d.volume.Protection.Standby) {
 		return p.choosesVolume(d.volume) // its former group, or that of its primary, may be another guest here
 	}
 	if d.volume != nil {
@@ -131,7 +137,7 @@ func (p *planner) skipOld() {
 	isRecent := map[string]bool{}
 	for _, d := range p.all {
 		if d.lastTime().After(after) {
-			for _, series := range slices.Concat(d.newest().Partners, d.newest().members) {
+			for _, series := range d.newest().mates() {
 				isRecent[series] = true
 			}
 		}

@@ -120,7 +120,8 @@ func (v *Volume) recorded() *openapi.FollowedPrimary {
 }
 
 func (v *Volume) recordedMates() []string {
-	return slices.Concat(v.recorded().Partners, listOf(v.recorded().BackedUp))
+	all := slices.Concat(v.recorded().Partners, listOf(v.recorded().BackedUp))
+	return slices.Compact(slices.Sorted(slices.Values(all)))
 }
 
 func (v *Volume) nameOfPrimary() string { return cmp.Or(v.recorded().Name, v.Name) }
@@ -164,8 +165,8 @@ func (p *planner) planDemotions() {
 		target, count := TargetOfSites(policies, has)
 		switch hasSite := has.Standby || len(has.Backups) > 0 || slices.Contains(p.Request.Volumes, d.name); {
 		case !hasSite && count > 0:
-			d.fail(noBackup, "it has no backup yet, so the other site lacks it: wait for its policy, or add --except %s",
-				d.name)
+			d.fail(noBackup, "it has no backup yet, so the other site lacks it: wait for its policy, or add "+
+				"--except %s", d.name)
 		case !hasSite:
 			d.skip(noBackup, "it has no backup, and so no second site")
 		case p.Discard && len(p.Request.Volumes) == 0 && !slices.ContainsFunc(d.guest.disks, (*disk).mayGiveWay):

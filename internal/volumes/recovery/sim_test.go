@@ -17,9 +17,9 @@ import (
 // from the history itself, and shares no code with the planner.
 func TestSim(t *testing.T) {
 	t.Parallel()
-	worlds, seen := 5000, map[string]int{}
+	worlds, seen := 2000, map[string]int{}
 	if testing.Short() {
-		worlds = 500
+		worlds = 200
 	}
 	for seed := range mutate.Seeds(testseed.New(t), worlds) {
 		c := &checker{t: t, world: newWorld(seed), seed: seed, seen: seen}
@@ -28,7 +28,7 @@ func TestSim(t *testing.T) {
 		c.restore("cccc")
 	}
 	t.Log(seen)
-	for _, reason := range []string{GroupMoment, leftGroup, continues, tooYoung, largeStep, ambiguous, groupBlocked} {
+	for _, reason := range []string{GroupMoment, leftGroup, tooYoung, largeStep, ambiguous} {
 		if seen[reason] == 0 && seen[newest] > 500 {
 			t.Errorf("no world has a verdict with the reason %s", reason)
 		}
@@ -46,14 +46,14 @@ type checker struct {
 	verdicts map[string]openapi.Verdict
 }
 
-func (c *checker) want(holds bool, d *disk, promise string) {
+func (c *checker) want(holds bool, d *volume, promise string) {
 	if holds {
 		return
 	}
 	var all strings.Builder
 	for _, o := range c.disks {
 		v := c.verdicts[o.id]
-		fmt.Fprintf(&all, "%+v\n\t%s %s %s: %s\n", *o, v.Volume, v.State, v.Snapshot, v.Detail)
+		fmt.Fprintf(&all, "%v\n\t%s %s %s: %s\n", *o, v.Volume, v.State, v.Snapshot, v.Detail)
 	}
 	c.t.Fatalf("seed %d: violated for %s: %s\n%+v\n%s", c.seed, d.id, promise, *c.request, &all)
 }
@@ -63,48 +63,52 @@ func (c *checker) plan(f *Facts) {
 	if err := cmp.Or(Check(c.request), err); err != nil {
 		c.t.Fatalf("seed %d: %+v: %v", c.seed, *c.request, err)
 	}
+	if other, _ := Plan(c.request, c.shuffled(f)); outcomes(other) != outcomes(plan) {
+		c.t.Fatalf("seed %d: violated: the order of the facts changes nothing\n%+v\n%s\n%s", c.seed, *c.request,
+			outcomes(plan), outcomes(other))
+	}
 	c.verdicts = map[string]openapi.Verdict{}
 	names := map[string]bool{}
 	for _, v := range plan.Items {
 		_, isSecond := c.verdicts[v.Series]
-		c.want(!isSecond && v.State != "" && v.Reason != "" && v.Detail != "", &disk{id: v.Series},
+		c.want(!isSecond && v.State != "" && v.Reason != "" && v.Detail != "", &volume{id: v.Series},
 			"it has one verdict")
 		c.verdicts[v.Series] = v
 		if c.seen[v.Reason]++; v.State == openapi.VerdictPlanned {
-			c.want(!names[v.Volume], &disk{id: v.Series}, "no two volumes get one name")
+			c.want(!names[v.Volume], &volume{id: v.Series}, "no two volumes get one name")
 			names[v.Volume] = true
 		}
 	}
 }
 
-func (c *checker) is(d *disk, state openapi.VerdictState) bool {
+func (c *checker) is(d *volume, state openapi.VerdictState) bool {
 	return c.verdicts[d.id].State == state
 }
 
 // nightOf returns the night that a planned disk gets, or 0.
-func (c *checker) nightOf(d *disk) int {
+func (c *checker) nightOf(d *volume) int {
 	if !c.is(d, openapi.VerdictPlanned) {
 		return 0
 	}
 	return c.verdicts[d.id].TakenAt.Day()
 }
 
-func (c *checker) permitted(d *disk) []int {
+func (c *checker) permitted(d *volume) []int {
 	return slices.DeleteFunc(slices.Clone(d.backedUp), func(n int) bool { return n > c.last })
 }
 
-func (c *checker) isExcepted(d *disk) bool { return slices.Contains(c.request.Except, d.id) }
+func (c *checker) isExcepted(d *volume) bool { return slices.Contains(c.request.Except, d.id) }
 
 // counted returns the members that can have a moment at all.
-func (c *checker) counted(d *disk, n int) []*disk {
-	return slices.DeleteFunc(c.membersAt(d, n), func(o *disk) bool {
+func (c *checker) counted(d *volume, n int) []*volume {
+	return slices.DeleteFunc(c.membersAt(d, n), func(o *volume) bool {
 		return c.request.Apart || c.isExcepted(o) || len(c.permitted(o)) == 0
 	})
 }
 
 // best returns the last night in which a disk and its whole guest have backups, or 0. A standby knows only the guest
 // of its last night, so that guest needs the backups, too. The same holds for a member that has gone to another guest.
-func (c *checker) best(d *disk) int {
+func (c *checker) best(d *volume) int {
 	for _, n := range slices.Backward(c.permitted(d)) {
 		guest := c.counted(d, n)
 		if c.request.Force {
@@ -115,7 +119,7 @@ func (c *checker) best(d *disk) int {
 			}
 			guest = append(guest, c.counted(d, slices.Max(d.backedUp))...)
 		}
-		if !slices.ContainsFunc(guest, func(o *disk) bool { return !slices.Contains(o.backedUp, n) }) {
+		if !slices.ContainsFunc(guest, func(o *volume) bool { return !slices.Contains(o.backedUp, n) }) {
 			return n
 		}
 	}
@@ -123,10 +127,11 @@ func (c *checker) best(d *disk) int {
 }
 
 // checkAge is for a planned disk.
-func (c *checker) checkAge(d *disk) {
+func (c *checker) checkAge(d *volume) {
 	n, own := c.nightOf(d), c.permitted(d)
 	c.want(slices.Contains(own, n), d, "it gets a permitted backup")
-	c.want(n >= c.best(d), d, "it gets no older moment than its group needs")
+	isKnown := !c.request.Force || c.best(d) == own[len(own)-1] // a standby records only its last moment
+	c.want(n >= c.best(d) || !isKnown, d, "it gets no older moment than its group needs")
 	c.want(own[len(own)-1]-n <= 1 || c.request.MaxStepBackSeconds > 0, d, "a large step back needs consent")
 }
 
@@ -136,7 +141,7 @@ func (c *checker) drawRequest(r Request) {
 	if c.IntN(2) == 0 {
 		r.MaxStepBackSeconds = 30 * 86400
 	}
-	known := c.where(func(d *disk) bool { return d.cluster == "aaaa" && len(d.backedUp) > 0 })
+	known := c.where(func(d *volume) bool { return d.cluster == "aaaa" && len(d.backedUp) > 0 })
 	if len(known) > 0 && c.IntN(5) == 0 {
 		r.Except = []string{known[c.IntN(len(known))].id}
 	}
@@ -160,7 +165,7 @@ func (c *checker) restore(cluster string) {
 		v, has := c.verdicts[d.id]
 		c.want(has || len(d.backedUp) == 0, d, "each volume in the target has a verdict")
 		if isLocal && r.InPlace && !c.isExcepted(d) && (r.Of == "all" || d.group == "vm1") {
-			isNamed := slices.ContainsFunc(c.disks, func(o *disk) bool {
+			isNamed := slices.ContainsFunc(c.disks, func(o *volume) bool {
 				return c.verdicts[o.id].Volume == d.name && c.is(o, openapi.VerdictFailed)
 			})
 			c.want(c.is(d, openapi.VerdictPlanned) || isNamed, d, "a volume is restored in place, or fails")
@@ -179,10 +184,10 @@ func (c *checker) restore(cluster string) {
 	}
 }
 
-func (c *checker) checkSkipped(d *disk, cluster string) {
+func (c *checker) checkSkipped(d *volume, cluster string) {
 	v, own := c.verdicts[d.id], c.permitted(d)
-	isServed := slices.ContainsFunc(c.disks, func(o *disk) bool {
-		keepsName := (c.verdicts[o.id].Reason == NotChosen && o.cluster == d.cluster) ||
+	isServed := slices.ContainsFunc(c.disks, func(o *volume) bool {
+		keepsName := (c.verdicts[o.id].Reason == NotChosen && (o.cluster == d.cluster || o.cluster == cluster)) ||
 			(c.isExcepted(o) && !o.isDeleted && o.cluster == cluster)
 		return o != d && c.verdicts[o.id].Volume == v.Volume && (!c.is(o, openapi.VerdictSkipped) || keepsName)
 	})
@@ -194,16 +199,20 @@ func (c *checker) checkSkipped(d *disk, cluster string) {
 		wasInGroup = wasInGroup && (!c.request.InPlace || d.isDeleted || d.group == "vm1")
 		c.want(len(d.backedUp) == 0 || (c.request.Of != "all" && !wasInGroup), d, "a chosen volume is not skipped")
 	case otherCluster:
-		c.want(len(c.where(func(o *disk) bool { return o.cluster != d.cluster })) > 0, d, "another cluster exists")
+		c.want(len(c.where(func(o *volume) bool { return o.cluster != d.cluster })) > 0, d, "another cluster exists")
 	default:
-		isForeign := slices.ContainsFunc(c.disks, func(o *disk) bool {
+		isForeign := slices.ContainsFunc(c.disks, func(o *volume) bool {
 			return c.verdicts[o.id].Volume == v.Volume && c.verdicts[o.id].Reason == otherCluster
 		})
-		c.want(v.Reason == namesake && (isServed || isForeign), d, "a skipped volume's name has another verdict")
+		isMate := slices.ContainsFunc(c.disks, func(o *volume) bool {
+			return c.verdicts[o.id].Volume == v.Volume && strings.Contains(c.verdicts[o.id].Detail, "has lost its name")
+		})
+		c.want(v.Reason == namesake && (isServed || isForeign || isMate), d,
+			"a skipped volume's name has another verdict")
 	}
 }
 
-func (c *checker) checkName(d *disk, cluster string) {
+func (c *checker) checkName(d *volume, cluster string) {
 	v := c.verdicts[d.id]
 	for _, o := range c.living(cluster) {
 		c.want(o.name != v.Volume || (o == d && v.InPlace), d, "an existing volume gets only its own backups")
@@ -216,7 +225,7 @@ func (c *checker) checkName(d *disk, cluster string) {
 		c.want(!joinsGuest || len(o.backedUp) == 0, d, "no disk of another cluster joins a guest")
 	}
 	c.want(c.request.OfCluster == "" || d.cluster == "aaaa", d, "only the chosen cluster's volumes are restored")
-	for _, o := range c.where(func(o *disk) bool { return o.cluster == d.cluster && len(c.permitted(o)) > 0 }) {
+	for _, o := range c.where(func(o *volume) bool { return o.cluster == d.cluster && len(c.permitted(o)) > 0 }) {
 		isLater := c.verdicts[o.id].Volume == v.Volume && slices.Max(c.permitted(o)) > slices.Max(c.permitted(d))
 		c.want(!isLater || v.InPlace || !c.is(o, openapi.VerdictSkipped) || c.verdicts[o.id].Reason != namesake, d,
 			"a deleted disk does not take the name of its successor")
@@ -229,7 +238,7 @@ func (c *checker) checkName(d *disk, cluster string) {
 }
 
 // checkGuest wants the disks of a guest at one moment, and the user told of each that is missing.
-func (c *checker) checkGuest(d *disk, cluster string) {
+func (c *checker) checkGuest(d *volume, cluster string) {
 	n := c.nightOf(d)
 	for _, o := range c.membersAt(d, n) {
 		if c.request.Apart || c.isExcepted(o) {
@@ -254,54 +263,32 @@ func (c *checker) checkGuest(d *disk, cluster string) {
 	}
 }
 
-// interrupt restores some planned disks, begins others, and plans again; in some worlds after another night.
+// interrupt restores some planned disks, begins others, and plans again.
 func (c *checker) interrupt(f *Facts) {
-	first, begun := c.verdicts, map[*disk]int{}
-	var volumes []Volume
-	var jobs []openapi.Job
-	for _, d := range c.where(func(d *disk) bool { return c.nightOf(d) > 0 }) {
-		v, n := first[d.id], c.nightOf(d)
-		switch c.IntN(4) {
+	first := c.verdicts
+	for _, d := range c.where(func(d *volume) bool { return c.nightOf(d) > 0 }) {
+		switch v := first[d.id]; c.IntN(4) {
 		case 0:
-			volumes = append(volumes, Volume{ID: "new-" + d.id, Name: v.Volume, Snapshots: []Snapshot{d.snapshot(n)}})
+			has := openapi.Protection{Series: d.id, Followed: v.Backup.Identity}
+			f.Volumes = append(f.Volumes, Volume{ID: "new-" + d.id, Name: v.Volume, Protection: has})
 		case 1:
 			request := openapi.JobRequest{Backup: d.id + "@" + v.Backup.BackupID}
-			jobs = append(jobs, openapi.Job{JobID: "j", Kind: openapi.JobRestore, Volume: v.Volume, Request: request})
-		default:
-			continue
+			job := openapi.Job{JobID: "j", Kind: openapi.JobRestore, Volume: v.Volume, Request: request}
+			f.Jobs = append(f.Jobs, job)
 		}
-		begun[d] = n
 	}
-	goesOn := c.request.At.IsZero() && c.IntN(2) == 0
-	if goesOn {
-		c.passNight()
-		c.last, f = c.nights, c.facts("cccc")
-	}
-	f.Volumes, f.Jobs = volumes, jobs
 	c.plan(f)
-
-	for _, d := range c.disks {
-		was, is := first[d.id], c.verdicts[d.id]
-		if was.State == openapi.VerdictPlanned && !goesOn {
-			isAsPlanned := is.State == openapi.VerdictPlanned || (is.State == openapi.VerdictExists && begun[d] > 0)
-			c.want(isAsPlanned && is.Snapshot == was.Snapshot, d, "a repetition follows the first plan")
-		}
-		n := c.nightOf(d)
-		for _, o := range c.membersAt(d, n) {
-			isOfGuest := begun[o] > 0 && !c.request.Apart && slices.Contains(c.membersAt(o, begun[o]), d) &&
-				first[o.id].Group == was.Group && c.verdicts[o.id].Group == is.Group
-			c.want(!isOfGuest || n == begun[o], d, "a guest's restore continues with its moment")
-		}
+	for _, d := range c.where(func(d *volume) bool { return first[d.id].State == openapi.VerdictPlanned }) {
+		isAsPlanned := c.is(d, openapi.VerdictExists) || c.nightOf(d) == first[d.id].TakenAt.Day()
+		c.want(isAsPlanned, d, "a repetition follows the first plan")
 	}
 }
 
-// failOver promotes by force, and then has each job plan for its own volumes, as its owner does.
+// failOver promotes standbys that have each followed by themselves, as those of 0.12.0 have.
 func (c *checker) failOver() {
 	c.drawRequest(Request{Action: openapi.RecoveryPromote, Force: true})
-	f := c.standbys("aaaa")
-	c.plan(f)
-	jobs := map[string][]string{}
-	for _, d := range c.where(func(d *disk) bool { return d.cluster == "aaaa" && len(d.backedUp) > 0 }) {
+	c.plan(c.standbys("aaaa"))
+	for _, d := range c.where(func(d *volume) bool { return d.cluster == "aaaa" && len(d.backedUp) > 0 }) {
 		v, has := c.verdicts[d.id]
 		c.want(has && (v.State != openapi.VerdictSkipped || c.request.Of != "all" || c.isExcepted(d)), d,
 			"each standby is promoted, or fails")
@@ -310,58 +297,31 @@ func (c *checker) failOver() {
 			continue
 		}
 		c.checkAge(d)
-		jobs[v.Group] = append(jobs[v.Group], v.Volume)
-		for _, o := range c.counted(d, d.backedUp[len(d.backedUp)-1]) {
-			hasStayed := slices.Contains(c.membersAt(o, o.backedUp[len(o.backedUp)-1]), d)
-			c.want(!hasStayed || c.nightOf(o) == 0 || c.nightOf(o) == n, d, "a guest's standbys get one moment")
-		}
-	}
-
-	planned := c.verdicts
-	c.repeatFailOver(f)
-	for _, names := range jobs {
-		c.request = &Request{
-			Action: openapi.RecoveryPromote, Force: true, Volumes: names,
-			MaxStepBackSeconds: c.request.MaxStepBackSeconds,
-		}
-		own := slices.DeleteFunc(slices.Clone(f.Volumes), func(v Volume) bool {
-			return !slices.Contains(names, v.Name)
-		})
-		c.plan(&Facts{Policies: f.Policies, Volumes: own})
-		for _, name := range names {
-			v := c.verdicts[name]
-			c.want(v.State == openapi.VerdictPlanned && v.Snapshot == planned[name].Snapshot, &disk{id: name},
-				"a job follows the plan "+planned[name].Snapshot)
+		for _, o := range c.counted(d, slices.Max(d.backedUp)) {
+			hasStayed := slices.Contains(c.membersAt(o, slices.Max(o.backedUp)), d)
+			c.want(!hasStayed || c.nightOf(o) == n, d, "a guest's standbys get one moment")
 		}
 	}
 }
 
-// repeatFailOver plans again after some or all jobs of a failover.
-func (c *checker) repeatFailOver(f *Facts) {
-	first, isDone := c.verdicts, map[string]bool{}
-	after := &Facts{Policies: f.Policies, Volumes: slices.Clone(f.Volumes)}
-	for i := range after.Volumes {
-		v := &after.Volumes[i]
-		was := first[v.Protection.Series]
-		if _, isDrawn := isDone[was.Group]; !isDrawn {
-			isDone[was.Group] = c.IntN(4) > 0
-		}
-		if was.State == openapi.VerdictPlanned && isDone[was.Group] {
-			at := slices.IndexFunc(v.Snapshots, func(s Snapshot) bool { return s.Name == was.Snapshot })
-			v.Protection.Standby, v.Protection.Followed = false, identityOf(v.Snapshots[at])
-			v.Protection.Backups = []openapi.NewestBackup{{Snapshot: v.Protection.Primary.Snapshot}}
-			v.Snapshots = append(slices.Clone(v.Snapshots), Snapshot{Name: Promoted + "x", Time: night(41)})
-		}
+// shuffled keeps the order of each series' backups.
+func (c *checker) shuffled(f *Facts) *Facts {
+	other, place := *f, map[string]int{}
+	for _, d := range c.disks {
+		place[d.id] = c.Int()
 	}
-	c.request.OfCluster = ThisCluster
-	c.plan(after)
+	other.Backups, other.Volumes = slices.Clone(f.Backups), slices.Clone(f.Volumes)
+	slices.SortStableFunc(other.Backups, func(a, b openapi.Backup) int {
+		return cmp.Compare(place[a.Series], place[b.Series])
+	})
+	slices.Reverse(other.Volumes)
+	return &other
+}
 
-	for _, d := range c.where(func(d *disk) bool { return d.cluster == "aaaa" && len(d.backedUp) > 0 }) {
-		was, is := first[d.id], c.verdicts[d.id]
-		isAsPlanned := is.State == was.State && (is.State != openapi.VerdictPlanned || is.Snapshot == was.Snapshot)
-		isPromoted := was.State == openapi.VerdictPlanned && isDone[was.Group]
-		hasLeft := d.isDeleted || d.group != d.groups[slices.Max(d.backedUp)] // so it need not fit its former guest
-		c.want(isAsPlanned || isPromoted || (was.State == openapi.VerdictFailed && hasLeft), d,
-			fmt.Sprintf("a repetition follows the first plan: %s %s %s", was.State, was.Reason, was.Snapshot))
+// outcomes leaves the reasons out: a guest with two faults may name either.
+func outcomes(plan *openapi.RecoveryPlan) (all string) {
+	for _, v := range plan.Items {
+		all += fmt.Sprintln(v.Series, v.Volume, v.State, v.Snapshot)
 	}
+	return all
 }

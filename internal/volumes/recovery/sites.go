@@ -33,7 +33,7 @@ func (d *disk) site() string {
 	return cmp.Or(d.past.Last(func(b *openapi.Backup) bool { return b.ClusterID != "" }), &openapi.Backup{}).ClusterID
 }
 
-// readTarget adds a disk for each series in the target, and for each series that their moments list in vain.
+// readTarget adds a disk for each series in the target.
 func (p *planner) readTarget() (err error) {
 	for i := range p.Backups {
 		b := &p.Backups[i]
@@ -51,15 +51,78 @@ func (p *planner) readTarget() (err error) {
 		p.choosePast(d)
 		p.addStates(d)
 	}
+	p.addOldMembers()
+	return nil
+}
+
+// addOldMembers is for the backups of 0.10.0, which name only their group. The disks of such a group must fit.
+func (p *planner) addOldMembers() {
+	keyOf := func(d *disk, b *openapi.Backup) (key [3]string) {
+		if b != nil && b.Together != "" && b.Members == nil && b.Partners == nil && b.Moment == "" {
+			key = [3]string{b.Together, b.ClusterID, d.spec.Owner}
+		}
+		return key
+	}
+	groups := map[[3]string][]*disk{}
 	for _, d := range p.all {
+		if key := keyOf(d, d.newest().backup); key[0] != "" {
+			groups[key] = append(groups[key], d)
+		}
+	}
+	for _, all := range groups {
+		for _, d := range all {
+			d.states[len(d.states)-1].members = seriesOf(where(all, func(o *disk) bool { return o.name != d.name }))
+		}
+	}
+}
+
+// addMissing adds a disk for each series that a backup lists in vain. That includes a series that only another cluster
+// than the chosen one has written.
+func (p *planner) addMissing() {
+	for _, d := range where(p.all, func(d *disk) bool { return d.verdict.Reason != otherCluster }) {
 		for _, at := range d.states {
-			for _, series := range where(at.Partners, func(series string) bool { return p.bySeries[series] == nil }) {
-				v := p.volumeOf(series)
-				p.add(series, cmp.Or(v, &Volume{}).Name, v)
+			for _, series := range slices.Concat(at.Partners, listOf(at.backup.BackedUp)) {
+				if p.bySeries[series] == nil {
+					v := p.volumeOf(series)
+					o := p.add(series, cmp.Or(v, &Volume{}).Name, v)
+					o.isIgnored = p.excepts(o)
+				}
+			}
+		}
+		for _, series := range d.newest().mates() {
+			if o := p.bySeries[series]; o != nil && o.verdict.Reason == otherCluster && d.site() == p.cluster {
+				o.stored, o.states, o.verdict, o.isIgnored = stored{}, nil, openapi.Verdict{}, p.excepts(o)
 			}
 		}
 	}
-	return nil
+}
+
+// acceptStepsBack is for a repeated restore. It is no split that a restored disk lacks the backups after its guest's
+// newest whole moment.
+func (p *planner) acceptStepsBack() {
+	mayAccept := func(d *disk) bool { return d.isSplit && d.isRestored() && len(d.rivals()) == 1 }
+	if p.Apart || !slices.ContainsFunc(p.all, mayAccept) {
+		return
+	}
+	var disks timeline.Disks
+	pasts := map[*disk]timeline.Series{}
+	for _, d := range where(p.all, func(d *disk) bool { return !d.isIgnored }) {
+		past := d.past
+		if mayAccept(d) {
+			past = d.backups.Past(d.rivals()[0])
+		}
+		pasts[d] = where(past, p.permits)
+		disks.Add(d.series, pasts[d].Points())
+	}
+	for _, d := range where(p.all, mayAccept) {
+		i := disks.Newest(d.series)
+		d.isSplit = i < 0 || pasts[d][i] != d.origin
+	}
+}
+
+// rivals returns the heads of other writers than the cluster's volume.
+func (d *disk) rivals() timeline.Series {
+	return where(d.backups.Heads(), func(b *openapi.Backup) bool { return b.VolumeID != d.volume.ID })
 }
 
 // chosenCluster returns the whole ID for Request.OfCluster, or "" for any cluster.
@@ -126,11 +189,12 @@ func (p *planner) choosePast(d *disk) {
 	}
 
 	if len(heads) == 0 && p.cluster != "" {
-		if d.backups.Last(func(b *openapi.Backup) bool { return b.ClusterID != "" }) != nil {
+		named := d.backups.Last(func(b *openapi.Backup) bool { return b.ClusterID != "" })
+		if named != nil && named.ClusterID != p.cluster {
 			d.isIgnored, d.past = true, d.backups
 			return
 		}
-		heads = d.backups.Heads() // a series without a cluster may be of any
+		heads = d.backups.Heads() // before 0.12.0, only the backups of a group name their cluster
 	}
 	d.past = d.backups.Past(append(heads, d.backups[len(d.backups)-1])[0])
 	d.isSplit = len(heads) == 0 || slices.ContainsFunc(heads[1:], func(head *openapi.Backup) bool {
@@ -167,7 +231,8 @@ func (p *planner) addStates(d *disk) {
 		b := permitted[i]
 		if d.name, d.unreadable = cmp.Or(b.Volume, d.name), b; b.Snapshot != "" {
 			d.unreadable = nil
-			d.states = append(d.states, state{point, b.Snapshot, b.ClusterID, b.TakenAt, b, listOf(b.BackedUp)})
+			members := listOf(cmp.Or(b.BackedUp, b.Members))
+			d.states = append(d.states, state{point, b.Snapshot, b.ClusterID, b.TakenAt, b, members, ""})
 		}
 	}
 	if d.volume != nil {
@@ -194,7 +259,7 @@ func (p *planner) refuseSplit(d *disk) {
 	case d.isRestored():
 		d.fail(split, "the cluster has it, but the target has writes that it lacks (%s): to keep its disk, add "+
 			"--of-cluster this, or the --at of its restore; to replace its disk, add --in-place, --at and --of-cluster",
-			timeline.Describe(where(d.backups.Heads(), func(b *openapi.Backup) bool { return b.VolumeID != d.volume.ID })))
+			timeline.Describe(d.rivals()))
 	default:
 		d.fail(split, "%s: choose a site with --of-cluster", d.backups.DescribeSplit())
 	}

@@ -11,16 +11,16 @@ import (
 	"github.com/gravenio/graven/internal/volumes/timeline"
 )
 
-// A forced promotion and a drill need no target. One job imports the disks of a guest in a fixed order, and each records
-// its moment. If that job has stopped halfway, the last disk's record has the moment that all disks still have.
+// A forced promotion and a drill need no target. One job imports the disks of a guest in a fixed order, and each
+// records its moment. If that job has stopped halfway, the last disk's record has the moment that all disks still have.
 
-// addSnapshots gives a disk the snapshots that its guest's records name, and the one that it equals.
-func (p *planner) addSnapshots(d *disk) {
+// addSnapshots gives a disk the snapshots that its partners' records name, and the one that it equals.
+func (d *disk) addSnapshots(partners []*disk) {
 	v, own := d.volume, d.volume.recorded()
 	shared := where(v.Snapshots, Snapshot.IsShared)
 	records := map[string]*disk{} // by the names of the originals
-	for _, o := range d.guest.disks {
-		if v.Protection.Standby && slices.Contains(o.volume.recorded().Partners, d.series) {
+	for _, o := range partners {
+		if v.Protection.Standby {
 			records[originalName(o.volume.recorded().Snapshot)] = o
 		}
 	}
@@ -30,7 +30,7 @@ func (p *planner) addSnapshots(d *disk) {
 		isTwice := func(o Snapshot) bool { return o != s && originalName(o.Name) == name } // both sites of a split
 		switch o := records[name]; {
 		case s.Name == own.Snapshot:
-			at.cluster, at.members = own.ClusterID, listOf(own.BackedUp)
+			at.cluster, at.members, at.recorded = own.ClusterID, listOf(own.BackedUp), own.Moment
 		case o != nil && !slices.ContainsFunc(shared, isTwice):
 			at.Partners = append(slices.Clone(o.volume.recorded().Partners), o.series)
 		case i < len(shared)-1 || !v.Protection.Standby:
@@ -40,6 +40,9 @@ func (p *planner) addSnapshots(d *disk) {
 			if at.Step = prefix + at.cluster; own.Moment == "" || own.Moment == timeline.Alone {
 				at.Moment = timeline.Alone
 			}
+		}
+		if v.Protection.Standby && own.Members == nil { // 0.11.0 has recorded no guest, so today's must fit
+			at.members = seriesOf(where(d.guest.disks, func(o *disk) bool { return o != d }))
 		}
 		at.time = v.timeOf(s)
 		d.states = append(d.states, at)

@@ -56,8 +56,9 @@ type planner struct {
 	// bySeries has the disk that stands for a series in other disks' moments.
 	bySeries map[string]*disk
 	byName   map[string]*Volume
-	// byGroup and volumesOf, which is by series, have no deleted volumes.
+	// byGroup, byParty and volumesOf, which is by series, have no deleted volumes.
 	byGroup, volumesOf map[string][]*Volume
+	byParty            map[party][]*Volume
 	jobsOf             map[string][]*openapi.Job // by the names of volumes, and by the series that they restore
 	isExcepted         map[string]bool
 	// cluster is the whole ID for Request.OfCluster, or "".
@@ -72,13 +73,16 @@ func newPlanner(r *Request, f *Facts) *planner {
 	p := &planner{
 		Request: r, Facts: f, bySeries: map[string]*disk{}, byName: map[string]*Volume{},
 		byGroup: map[string][]*Volume{}, volumesOf: map[string][]*Volume{}, jobsOf: map[string][]*openapi.Job{},
-		isExcepted: map[string]bool{},
+		isExcepted: map[string]bool{}, byParty: map[party][]*Volume{},
 	}
 	for i := range f.Volumes {
 		v := &f.Volumes[i]
 		if p.byName[v.Name] = v; !v.IsDeleted() {
 			p.volumesOf[v.series()] = append(p.volumesOf[v.series()], v)
 			p.byGroup[v.Protection.Together] = append(p.byGroup[v.Protection.Together], v)
+			for _, key := range partiesOf(v.Protection.Together, v.Owner, v.parties()) {
+				p.byParty[key] = append(p.byParty[key], v)
+			}
 		}
 	}
 	for i := range f.Jobs {
@@ -115,7 +119,8 @@ func (p *planner) open() []*disk { return where(p.all, (*disk).isOpen) }
 func (p *planner) volumeOf(series string) *Volume {
 	rank := func(v *Volume) string {
 		flag := map[bool]string{true: "0", false: "1"}
-		return flag[!v.Protection.Standby] + flag[len(p.policyTargets(v)) > 0] + flag[v.nameOfPrimary() == v.Name] + v.Name
+		return flag[!v.Protection.Standby] + flag[len(p.policyTargets(v)) > 0] +
+			flag[v.nameOfPrimary() == v.Name] + v.Name
 	}
 	if all := p.volumesOf[series]; len(all) > 0 {
 		return slices.MinFunc(all, func(a, b *Volume) int { return cmp.Compare(rank(a), rank(b)) })
@@ -123,13 +128,28 @@ func (p *planner) volumeOf(series string) *Volume {
 	return nil
 }
 
+// party is an owner or a team that uses the name of a group. Other tenants may use the same name.
+type party struct{ together, owner, team string }
+
+func partiesOf(together, owner string, teams []string) (all []party) {
+	if together == "" {
+		return nil
+	}
+	for _, team := range teams {
+		all = append(all, party{together: together, team: team})
+	}
+	return append(all, party{together: together, owner: owner})
+}
+
 // guestOfToday returns the volumes in the group of a volume, also through third ones.
 func (p *planner) guestOfToday(v *Volume) []*Volume {
 	guest := []*Volume{v}
-	for i := 0; i < len(guest) && v.Protection.Together != ""; i++ {
-		for _, o := range p.byGroup[v.Protection.Together] {
-			if guest[i].sharesParty(o) && !slices.Contains(guest, o) {
-				guest = append(guest, o)
+	for i := 0; i < len(guest); i++ {
+		for _, key := range partiesOf(v.Protection.Together, guest[i].Owner, guest[i].parties()) {
+			for _, o := range p.byParty[key] {
+				if !slices.Contains(guest, o) {
+					guest = append(guest, o)
+				}
 			}
 		}
 	}
@@ -192,14 +212,15 @@ func (p *planner) choosesVolume(v *Volume, formerGroups ...string) bool {
 // refuseSeveralGuests fails a choice by a group's name if several tenants have a guest of that name. The user can have
 // meant only one of them, and the others would lose their disks or their roles.
 func (p *planner) refuseSeveralGuests() {
-	chosen := where(p.open(), func(d *disk) bool { return d.volume != nil })
-	if len(chosen) == 0 || p.SeveralOwners || !schedule.Choice(p.Of).IsOfGroup() {
+	chosen := where(p.open(), func(d *disk) bool { return d.volume != nil || len(d.backups) > 0 })
+	at := slices.IndexFunc(chosen, func(d *disk) bool { return d.volume != nil })
+	if at < 0 || p.SeveralOwners || !schedule.Choice(p.Of).IsOfGroup() {
 		return
 	}
-	first := chosen[0]
+	first, today := chosen[at], p.guestOfToday(chosen[at].volume)
 	i := slices.IndexFunc(chosen, func(o *disk) bool {
-		return o.guest != first.guest && !slices.Contains(p.guestOfToday(first.volume), o.volume) &&
-			!o.volume.sharesParty(first.volume)
+		v := cmp.Or(o.volume, &Volume{Owner: o.spec.Owner, Groups: o.spec.Groups})
+		return o.guest != first.guest && !slices.Contains(today, v) && !v.sharesParty(first.volume)
 	})
 	for _, d := range chosen {
 		if i >= 0 {

@@ -24,14 +24,14 @@ func nightly() openapi.Policy {
 type world struct {
 	*rand.Rand
 	nights int
-	disks  []*disk
+	disks  []*volume
 	serial int
-	// isOld says that 0.11.0 has written the backups.
-	isOld bool
+	// isOld says that 0.11.0 has written the backups. Without hasMoments, 0.12.0 has.
+	isOld, hasMoments bool
 }
 
-// disk is a volume. Its maps are by nights.
-type disk struct {
+// volume has its maps by nights.
+type volume struct {
 	id, cluster string
 	name, group string // today
 	isDeleted   bool
@@ -45,6 +45,7 @@ type disk struct {
 func newWorld(seed uint64) *world {
 	w := &world{Rand: rand.New(rand.NewPCG(seed, 0))}
 	w.isOld = w.IntN(5) == 0
+	w.hasMoments = !w.isOld && w.IntN(3) > 0
 	clusters := []string{"aaaa", "bbbb"}[:1+w.IntN(3)/2]
 	for _, cluster := range clusters {
 		for _, name := range []string{"vm1-0", "vm1-1", "vm1-2", "vm2-0", "vm2-1", "alone"} {
@@ -69,18 +70,18 @@ func newWorld(seed uint64) *world {
 
 func (w *world) addDisk(cluster, name, group string) {
 	w.serial++
-	w.disks = append(w.disks, &disk{
+	w.disks = append(w.disks, &volume{
 		id: fmt.Sprintf("%04x%04d", w.IntN(1<<16), w.serial), cluster: cluster, name: name, group: group,
 		names: map[int]string{}, groups: map[int]string{},
 	})
 }
 
-func (w *world) where(wanted func(*disk) bool) []*disk {
-	return slices.DeleteFunc(slices.Clone(w.disks), func(d *disk) bool { return !wanted(d) })
+func (w *world) where(wanted func(*volume) bool) []*volume {
+	return slices.DeleteFunc(slices.Clone(w.disks), func(d *volume) bool { return !wanted(d) })
 }
 
-func (w *world) living(cluster string) []*disk {
-	return w.where(func(d *disk) bool { return d.cluster == cluster && !d.isDeleted })
+func (w *world) living(cluster string) []*volume {
+	return w.where(func(d *volume) bool { return d.cluster == cluster && !d.isDeleted })
 }
 
 func (w *world) change(cluster string) {
@@ -108,7 +109,7 @@ func (w *world) change(cluster string) {
 	}
 }
 
-func (w *world) nightsOf(d *disk) (all []int) {
+func (w *world) nightsOf(d *volume) (all []int) {
 	for n := range w.nights + 1 {
 		if _, lives := d.groups[n]; lives {
 			all = append(all, n)
@@ -119,7 +120,7 @@ func (w *world) nightsOf(d *disk) (all []int) {
 
 func (w *world) passNight() {
 	w.nights++
-	for _, d := range w.where(func(d *disk) bool { return !d.isDeleted }) {
+	for _, d := range w.where(func(d *volume) bool { return !d.isDeleted }) {
 		d.names[w.nights], d.groups[w.nights] = d.name, d.group
 		if !d.isLate && w.IntN(8) > 0 {
 			d.backedUp = append(d.backedUp, w.nights)
@@ -128,31 +129,31 @@ func (w *world) passNight() {
 }
 
 // membersAt returns the other disks of a disk's guest in a night.
-func (w *world) membersAt(d *disk, n int) []*disk {
-	return w.where(func(o *disk) bool {
+func (w *world) membersAt(d *volume, n int) []*volume {
+	return w.where(func(o *volume) bool {
 		return o != d && o.cluster == d.cluster && d.groups[n] != "" && o.groups[n] == d.groups[n]
 	})
 }
 
 // takenAt is the same for the disks of a guest, also in two clusters.
-func (d *disk) takenAt(n int) time.Time {
+func (d *volume) takenAt(n int) time.Time {
 	return night(n).Add(map[string]time.Duration{"vm1": time.Minute, "vm2": 2 * time.Minute}[d.groups[n]])
 }
 
 // snapshot returns the copy of a night's snapshot that a restore leaves.
-func (d *disk) snapshot(n int) Snapshot {
+func (d *volume) snapshot(n int) Snapshot {
 	id := imported.CopyOf(uuid.NewSHA1(uuid.Nil, fmt.Append(nil, d.id, " ", n)))
 	return Snapshot{ID: id, Name: schedule.SnapshotName("nightly", d.takenAt(n)), Time: night(40)}
 }
 
-func (w *world) backup(d *disk, n int) openapi.Backup {
+func (w *world) backup(d *volume, n int) openapi.Backup {
 	s, members := d.snapshot(n), []string{}
 	for _, o := range w.membersAt(d, n) {
 		members = append(members, o.id)
 	}
 	b := openapi.Backup{
 		BackupID: fmt.Sprint(n), Series: d.id, VolumeID: d.id, Volume: d.names[n], Snapshot: s.Name,
-		TakenAt: d.takenAt(n), Identity: identityOf(s), Together: d.groups[n],
+		TakenAt: d.takenAt(n), Identity: s.identity(), Together: d.groups[n], Number: d.takenAt(n).Unix(),
 	}
 	if len(members) > 0 {
 		b.Partners = &members
@@ -162,6 +163,9 @@ func (w *world) backup(d *disk, n int) openapi.Backup {
 	}
 	if b.Together != "" && !w.isOld {
 		b.Members = &members
+	}
+	if w.hasMoments {
+		b.Moment = s.Name + "/" + d.cluster
 	}
 	return b
 }
@@ -192,13 +196,13 @@ func (w *world) facts(cluster string) *Facts {
 // standbys returns a second site that has followed each backup of a cluster. A standby keeps its first group.
 func (w *world) standbys(cluster string) *Facts {
 	f := &Facts{Policies: []openapi.Policy{nightly()}}
-	for _, d := range w.where(func(d *disk) bool { return d.cluster == cluster && len(d.backedUp) > 0 }) {
+	for _, d := range w.where(func(d *volume) bool { return d.cluster == cluster && len(d.backedUp) > 0 }) {
 		last := w.backup(d, d.backedUp[len(d.backedUp)-1])
 		v := Volume{ID: "of-" + d.id, Name: d.id, Protection: openapi.Protection{
 			Standby: true, Series: d.id, Together: d.groups[d.backedUp[0]], Policies: []string{"nightly"},
 			Primary: &openapi.FollowedPrimary{
 				Snapshot: last.Snapshot, Together: last.Together, Members: new(listOf(last.Partners)),
-				Partners: listOf(last.Partners),
+				Partners: listOf(last.Partners), Moment: last.Moment,
 			},
 		}}
 		for _, n := range d.backedUp {
