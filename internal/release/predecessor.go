@@ -10,11 +10,11 @@ package release
 //   - Clients send clone and keeps_clones with an open, and the store records WriterRecord.KeepsClones.
 //   - apicall.AsStep adds the header Prefer: graven-step.
 //   - apiclient.Volumes.Download sends checked=true, because its default differs.
-//   - The calls of apiclient.Optional, for copy_of and of_cluster.
+//   - The calls of apiclient.Optional, for copy_of, as_is, keep_series and ends_until.
 //   - All servers must compute the same hashes: VolumeHosts.digest in the store omits fields, and Server.recordVolume
 //     fills in the log's capacity.
-//   - Agents announce audits and describes with their disks, and name jobkind.Undo and imported.CleanupKind among their
-//     kinds of jobs.
+//   - Agents announce audits and describes with their disks, and name jobkind.Undo, jobkind.Guest and
+//     imported.CleanupKind among their kinds of jobs.
 //
 // For its agents, gateways and commands:
 //
@@ -28,6 +28,9 @@ package release
 //     hint for its snapshots.
 //   - manage.Manager.Upgrade asks for at least format 2, because its agents refuse format 3 for a bucket.
 //   - A disk above volume.largeDisk begins with a checkpoint, whose encoding its gateways continue.
+//   - Servers accept importing in a report, and update each standby on its own while no agent names jobkind.Guest.
+//   - For a second site of 0.12.0, a change of roles also leaves the markers .taken and .discarded, and manifests have
+//     promoted_at.
 //   - A description has some options at its top level instead of in its spec, where its adoption reads them.
 
 // PredecessorLevel is the level that its API servers announce. They withhold features while a server announces less, or

@@ -45,6 +45,15 @@ func (g Guest) Demote(ctx context.Context, discard bool) (made []*Backup, err er
 		name = cmp.Or(name, d.final.Name) // the other site may have followed that moment already
 	}
 	name = cmp.Or(name, switchName(timeline.Demoted))
+	for _, idle := range all { // a standby without writes of its own has no part in the moment
+		if !idle.owes && idle.final.Name == "" {
+			g = slices.DeleteFunc(slices.Clone(g), func(s *Site) bool { return s == idle.Site })
+			for _, s := range g {
+				s.Record.Guest = maps.Clone(s.Record.Guest)
+				delete(s.Record.Guest, idle.Description.VolumeID)
+			}
+		}
+	}
 	for _, d := range all {
 		b, err := d.finish(ctx, g, name, discard)
 		if made = append(made, b); err != nil {
@@ -91,18 +100,21 @@ func (d *demotion) examine(ctx context.Context, discard bool) (err error) {
 		return err
 	}
 	top, isHead := d.runs.backups().where(d.isOwn).newest(), v.Heads().Newest(d.Description.VolumeID) != nil
-	isRecorded := has.Snapshot == at.Name && !has.TookOver && !d.wasPrimary
 	isStored := top != nil && top.identity == at.identity()
+	isOutdated := top != nil && d.local.position(d.local.find(top.identity)) > d.local.position(at)
+	isRecorded := has.Snapshot == at.Name && !has.TookOver && !d.wasPrimary && !isOutdated
 
 	switch {
 	case len(equal) == 0:
 		d.owes = true
 	case at.isImported():
-		d.owes = isHead || d.wasPrimary || has.TookOver
+		d.owes = (isHead && !d.switchesElsewhere()) || d.wasPrimary || has.TookOver
 	case isStored:
 		d.final, d.owes = at, isHead // once another site has taken over, a new copy would hand the disk over again
 	case isRecorded: // the user has deleted the final backup
 		d.final, d.owes = at, isHead || (top == nil && len(v.Heads()) == 0 && !d.runs.covers(d.Description.VolumeID, 0))
+	case !d.wasPrimary && !isOutdated: // an earlier attempt has not stored it
+		d.final, d.owes = at, true
 	default:
 		d.owes = true
 	}

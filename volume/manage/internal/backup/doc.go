@@ -11,6 +11,7 @@
 //	manifest  a run's list of the pieces that make up the disk, also those of earlier runs
 //	marker    an empty object beside a manifest; "the marker" says that the run has sent all its pieces
 //	hold      a marker with an expiry, by which a restore or a standby keeps retention from a backup
+//	end       an empty object that ends a writer's runs up to a number; package timeline has its rules
 //	sweep     the deletion of the pieces that no manifest names; sweep.go has the argument
 //
 // # What it promises
@@ -24,14 +25,14 @@
 //  4. A sweep lists the pieces first, reads all manifests, and lists the runs again. It stops after a difference or
 //     an unreadable manifest, and spares the pieces that are newer than every marker that it has seen.
 //
-// A restore returns the snapshot's bytes or an error. A [Site] never overwrites writes that the other site lacks, and
-// without force at most one of two sites is the primary. A standby only moves forward, and with its owner's rights.
-// Retention keeps a backup that can be restored, and a group's common moment.
+// A restore returns the snapshot's bytes or an error. A [Guest] never overwrites writes that nobody has taken over or
+// given up, and without force at most one site is the primary. Its standbys only move forward, to whole moments, and
+// with their owners' rights. Retention keeps a backup that can be restored, and a guest's common moment.
 //
 // # What it assumes
 //
 // Listings are up to date, or empty. Snapshots with one identity have the same data. The control plane runs one
-// backup of a volume to a target at a time, and locks the volume for the other operations of a Site.
+// backup of a volume to a target at a time, and locks the volumes for the operations of a Guest.
 //
 // # Concurrency
 //

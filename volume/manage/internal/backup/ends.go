@@ -83,8 +83,9 @@ func (s *Site) look(ctx context.Context, runs listing, since int64) (*sight, err
 	v, err := s.Target.look(ctx, runs, since)
 	for _, top := range v.Tops() {
 		h := &v.backupOf(top).header
-		if hasLeft(&s.Description, h.Volume.Owner, h.Source) ||
-			(!s.Record.Standby && hasLeft(&h.Volume, s.Description.Owner, s.Record.Source)) {
+		isParted := hasLeft(&s.Description, h.Volume.Owner, h.Source) ||
+			hasLeft(&h.Volume, s.Description.Owner, s.Record.Source)
+		if isParted && (!s.Record.Standby || top.VolumeID != s.formerPrimary()) { // a standby says that it lacks the right
 			return s.look(ctx, runs.where(func(r *run) bool { return r.volumeID != top.VolumeID }), since)
 		}
 	}
@@ -160,12 +161,16 @@ func (w *writer) settle(ctx context.Context, runs listing, made *manifest) error
 	return w.reportSplit(ctx, "another site has written it, too ("+timeline.Describe(rivals)+")")
 }
 
-// owedEnds returns the runs that the volume's timeline has taken the place of, and that no end covers yet.
+// owedEnds returns the runs that the volume's timeline has taken the place of, and that no end covers yet. A handover
+// through another target has taken all that this target had of the former primary.
 func (w *writer) owedEnds(runs listing, made *manifest) (owed listing) {
 	isFirst := len(w.runs.backups().where(func(r *run) bool { return w.isOwn(r) && !r.ended })) == 0
+	fork := w.recorded()
 	for _, r := range runs.backups().where(func(r *run) bool { return !r.ended && r.name < made.name }) {
-		isHandedOver := made.HandedOver && isFirst && w.switchesElsewhere() && r.volumeID == w.formerPrimary()
-		isFork := r.identity == made.Followed && (made.TookOver || made.HandedOver)
+		isOfSource := r.volumeID == w.formerPrimary() && fork.Name != ""
+		isHandedOver := isOfSource && made.HandedOver && isFirst && fork.Target != w.Name && fork.Target != ""
+		isFork := (made.TookOver || made.HandedOver) &&
+			(r.identity == made.Followed || (isOfSource && fork.Target == w.Name && r.number <= fork.Number))
 		isOwnFinal := w.isOwn(r) && r.identity == w.local.anchor().identity() && r.identity != made.identity
 		if isOwnFinal || (w.isForeign(r) && (isFork || isHandedOver || r.number <= w.endsUntil)) {
 			owed = append(slices.DeleteFunc(owed, func(o *run) bool { return o.volumeID == r.volumeID }), r)

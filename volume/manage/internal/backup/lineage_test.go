@@ -5,11 +5,9 @@ import (
 	"errors"
 	"slices"
 	"testing"
-	"time"
 
 	caller "github.com/gravenio/graven/internal/auth/identity"
 	"github.com/gravenio/graven/internal/fault"
-	"github.com/gravenio/graven/internal/volumes/recovery"
 	"github.com/gravenio/graven/volume/internal/feedback"
 )
 
@@ -26,16 +24,12 @@ func TestStandbyOnlyMovesForward(t *testing.T) {
 	w.want(b.disk.equals(a.disk), "the standby has stopped")
 }
 
-func TestDrillLeavesProductionAlone(t *testing.T) {
+func TestDeletionTellsTheWritersApart(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	a, b := w.pair()
-	drill := a.standby()
+	a, drill := w.pair()
 	drill.name = "drill"
-	w.must(cmp.Or(w.force(drill), drill.write(0).backup(nil), b.follow(nil)))
-	w.want(b.disk.equals(a.disk), "the standby has followed the drill")
-	w.want(w.newest(a.name, nil).volumeID == a.id, "a restore would get the drill")
-
+	w.must(cmp.Or(w.force(drill), drill.write(0).backup(nil)))
 	w.must(a.write(1).backup(nil))
 	_, err := w.target(nil).ToDelete(t.Context(), Query{Volume: "drill", Snapshot: a.newest})
 	w.want(errors.Is(err, ErrNoBackup), "production's backup by the drill's name: %v", err)
@@ -48,18 +42,6 @@ func TestDrillLeavesProductionAlone(t *testing.T) {
 	w.must(drill.write(0).backup(nil))
 	_, err = w.target(nil).ToDelete(t.Context(), Query{Volume: a.name})
 	w.want(errors.Is(err, fault.ErrInvalid), "a name of two writers: %v", err)
-	w.must(cmp.Or(errorOf(b.site(nil).Demote(t.Context(), true)), b.follow(nil)))
-	w.want(b.disk.equals(drill.disk), "the standby can't be told to change its primary")
-}
-
-func TestDrillAfterASwitchIsNoSplit(t *testing.T) {
-	t.Parallel()
-	w := newWorld(t)
-	a, b := w.pair()
-	w.must(cmp.Or(a.demote(nil), b.promote(nil), b.write(0).backup(nil)))
-	drill := b.standby()
-	w.must(cmp.Or(w.force(drill), drill.write(1).backup(nil), a.follow(nil)))
-	w.wantOrderly(a, b)
 }
 
 func TestThirdSiteFollowsASwitch(t *testing.T) {
@@ -69,21 +51,6 @@ func TestThirdSiteFollowsASwitch(t *testing.T) {
 	c := a.standby()
 	w.must(cmp.Or(a.write(0).demote(nil), b.promote(nil), b.write(1).backup(nil), c.follow(nil)))
 	w.want(c.disk.equals(b.disk), "the third site has stayed behind")
-}
-
-func TestDrillRightAfterASwitch(t *testing.T) {
-	t.Parallel()
-	w := newWorld(t)
-	a, b := w.pair()
-	drill, early, late := a.standby(), a.standby(), a.standby()
-	a.record.ClusterID, b.record.ClusterID, drill.name = "a", "b", "drill"
-	w.must(cmp.Or(a.demote(nil), drill.follow(nil), early.follow(nil), b.promote(nil), b.write(1).backup(nil)))
-	w.must(cmp.Or(late.follow(nil), w.force(drill.write()), drill.write(2).backup(nil)))
-	for name, s := range map[string]*fakeVolume{"former primary": a, "early standby": early, "late standby": late} {
-		w.must(s.follow(nil))
-		w.want(s.disk.equals(b.disk), "the %s has followed the drill", name)
-	}
-	w.wantNewest("by the primary's name", nil, b.disk)
 }
 
 func TestFurtherStandbyCatchesUpWithSwitches(t *testing.T) {
@@ -118,8 +85,7 @@ func TestRestoreOfAFormerPrimary(t *testing.T) {
 	w := newWorld(t)
 	a, b := w.pair()
 	w.must(cmp.Or(w.force(b), b.write(0).backup(nil)))
-	got, _, err := Newest(w.backups(), a.id, recovery.Here{})
-	w.want(got.volumeID == b.id && err != nil, "the series means its first writer: %v", err)
+	w.want(w.newest(a.id, nil).volumeID == b.id, "the series means its first writer")
 
 	w = newWorld(t)
 	a, b = w.pair()
@@ -129,10 +95,9 @@ func TestRestoreOfAFormerPrimary(t *testing.T) {
 
 	w.must(cmp.Or(a.follow(nil), b.write(1).backup(nil), w.force(a), a.write(2).backup(nil)))
 	for _, name := range []string{b.name, b.id} {
-		got, warning, err := Newest(w.backups(), name, recovery.Here{})
-		isNamed := name == b.id
-		w.want(got.volumeID == b.id && (warning != "") == isNamed && (err == nil) == isNamed,
-			"by %s, a restore has the warning %q and the error %v", name, warning, err)
+		got, err := Newest(w.backups(), name, nil)
+		w.want(errors.Is(err, ErrSplit) == (name != b.id) && (err != nil || got.volumeID == b.id),
+			"by %s, a restore has the error %v", name, err)
 	}
 }
 
@@ -143,8 +108,8 @@ func TestCallOffBesideALostSite(t *testing.T) {
 	w.must(cmp.Or(w.force(b), b.demote(nil), b.promote(nil), b.write(0).backup(nil), b.demote(nil), b.promote(nil)))
 	w.must(cmp.Or(a.write(1).backup(nil), b.demote(nil)))
 	w.want(b.promote(nil) != nil, "a volume was promoted beside a site that has returned")
-	w.must(cmp.Or(w.force(b), b.write().backup(nil), a.write(1).backup(nil), b.write().backup(nil), b.demote(nil)))
-	w.want(b.promote(nil) != nil, "a volume was promoted in a split")
+	w.want(w.force(b) != nil, "a failover has chosen a site")
+	w.must(cmp.Or(b.failsOver("this"), b.demote(nil), b.promote(nil)))
 }
 
 func TestStandbyNeedsPresentRights(t *testing.T) {
@@ -217,12 +182,10 @@ func TestForgottenDemotion(t *testing.T) {
 	saved := a.record
 	w.must(cmp.Or(a.demote(nil), b.promote(nil), b.write(0).backup(nil), a.follow(nil), b.write(1).backup(nil)))
 	a.record = saved
-	w.want(a.write().backup(nil) != nil, "an outdated disk has become the newest backup")
-	w.must(cmp.Or(a.demote(nil), a.follow(nil), b.write().backup(nil)))
+	w.must(a.write().backup(nil))
+	w.want(a.record.Split != "" && w.newest("v1", nil) == nil, "an outdated disk has become the newest state")
+	w.must(cmp.Or(a.discard(), a.follow(nil), b.write().backup(nil), a.follow(nil)))
 	w.wantOrderly(a, b)
-
-	a.record = saved
-	w.must(cmp.Or(w.force(a), a.write(2).backup(nil)))
 }
 
 func TestDeletedFinalBackupIsNoSplit(t *testing.T) {
@@ -230,7 +193,7 @@ func TestDeletedFinalBackupIsNoSplit(t *testing.T) {
 	w := newWorld(t)
 	a, b := w.pair()
 	w.must(cmp.Or(a.demote(nil), b.promote(nil), a.follow(nil), w.rm(nil, w.backups()[1]), b.write(0).backup(nil)))
-	w.must(cmp.Or(w.force(a), a.write(1).backup(nil)))
+	w.must(cmp.Or(a.failsOver(""), a.write(1).backup(nil)))
 	w.want(a.record.Split == "", "a lost site is taken for a split")
 }
 
@@ -335,32 +298,6 @@ func TestAdoptedStandbyIsFoundByItsID(t *testing.T) {
 		found, err := w.target(nil).FindExactly(t.Context(), Query{Volume: id})
 		w.want(err == nil && found[0].series == id, "got %v, want the backups of series %s", err, id)
 	}
-}
-
-func TestStandbyRecordsTheOriginOfARestoredPrimary(t *testing.T) {
-	t.Parallel()
-	w := newWorld(t)
-	lost, restored := w.volume(), w.emptyVolume()
-	w.clock = w.clock.Add(time.Hour)
-	w.must(cmp.Or(w.target(nil).Restore(t.Context(), w.backups()[0], restored.Import), restored.backup(nil)))
-	begun, standby := w.clock, restored.standby()
-	for range 2 { // a short rehearsal backs up only the restored snapshot
-		got := standby.record.Primary
-		w.want(slices.Equal(got.RestoredFrom, []string{lost.id}) && got.FirstBackupAt.Equal(begun), "got %+v", got)
-		w.must(cmp.Or(restored.write(1).backup(nil), standby.follow(nil)))
-	}
-}
-
-// The primary may have been restored from another target, or filled again by hand.
-func TestStandbyRecordsWhenAnyPrimaryHasBegun(t *testing.T) {
-	t.Parallel()
-	w := newWorld(t)
-	primary := w.volume()
-	first := w.backups()[0]
-	begun := first.writtenAt()
-	w.must(cmp.Or(primary.write(1).backup(nil), w.rm(nil, first)))
-	got := primary.standby().record.Primary
-	w.want(got.FirstBackupAt.Equal(begun), "got %+v, want %v", got, begun)
 }
 
 func TestFormerPrimaryLearnsTheGroupOfThePromotion(t *testing.T) {

@@ -202,6 +202,10 @@ func (t *Target) manifest(ctx context.Context, r *run) (*manifest, error) {
 
 // header returns zero with an error.
 func (t *Target) header(ctx context.Context, r *run) (header, error) {
+	known, _ := t.headers.Load(r.object())
+	if h, ok := known.(*header); ok {
+		return *h, nil
+	}
 	m, sealed := &manifest{run: r}, make([]byte, min(r.size, headerBytes))
 	err := t.repeat(ctx, func() error { return t.store.Get(ctx, r.object(), 0, sealed) })
 	if err == nil {
@@ -210,6 +214,7 @@ func (t *Target) header(ctx context.Context, r *run) (header, error) {
 	if err != nil {
 		return header{}, err
 	}
+	t.headers.Store(r.object(), &m.header)
 	return m.header, nil
 }
 

@@ -2,21 +2,30 @@ package backup
 
 import (
 	"cmp"
+	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/gravenio/graven/internal/fault"
-	"github.com/gravenio/graven/internal/volumes/recovery"
 )
 
-func (v *fakeVolume) follow(h hook) error { return errorOf(v.site(h).Follow(v.Context())) }
+func (v *fakeVolume) follow(h hook) error { return errorOf(Guest{v.site(h)}.Follow(v.Context())) }
 
-func (v *fakeVolume) demote(h hook) error { return errorOf(v.site(h).Demote(v.Context(), false)) }
+func (v *fakeVolume) demote(h hook) error {
+	return errorOf(Guest{v.site(h)}.Demote(v.Context(), false))
+}
 
-func (v *fakeVolume) promote(h hook) error { return errorOf(Promote(v.Context(), []*Site{v.site(h)})) }
+func (v *fakeVolume) promote(h hook) error { return errorOf(promote(v.Context(), v.site(h))) }
+
+func promote(ctx context.Context, sites ...*Site) ([]*Backup, error) {
+	ready, refusal := Guest(sites).CatchUp(ctx)
+	made, err := ready.Promote(ctx)
+	return made, cmp.Or(err, refusal)
+}
 
 func (w *world) force(volumes ...*fakeVolume) error {
 	var sites []*Site
@@ -24,7 +33,12 @@ func (w *world) force(volumes ...*fakeVolume) error {
 		s := v.site(nil)
 		s.Target, sites = nil, append(sites, s)
 	}
-	return Force(w.Context(), sites, 0)
+	return Guest(sites).Force(w.Context(), Failover{})
+}
+
+// failsOver is force with the target.
+func (v *fakeVolume) failsOver(cluster string) error {
+	return Guest{v.site(nil)}.Force(v.Context(), Failover{Targets: []*Target{v.target(nil)}, OfCluster: cluster})
 }
 
 func (w *world) pair() (primary, standby *fakeVolume) {
@@ -50,13 +64,13 @@ func TestSwitchesWithKills(t *testing.T) {
 			a.write(perRegion)
 		}
 		w.want(b.promote(nil) != nil, "a standby was promoted beside its primary")
+		snapshots := len(a.snapshots)
 		if a.demote((&point{n / 2}).kills) != nil {
 			_ = b.promote(nil)
 			w.wantOrderly(a, b)
 		}
-		snapshots := len(a.snapshots)
 		w.must(a.demote(nil))
-		w.want(len(a.snapshots) == snapshots, "a repeated demotion has taken another snapshot")
+		w.want(len(a.snapshots) == snapshots+1, "a repeated demotion has taken another snapshot")
 		w.must(b.promote(nil))
 		w.wantOrderly(a, b)
 	}
@@ -172,27 +186,10 @@ func TestNoFinalBackupAfterTheHandover(t *testing.T) {
 			w.must(w.target(nil).put(t.Context(), final.object(), []byte("noise")))
 		}
 		w.must(cmp.Or(a.demote(nil), a.follow(nil), c.follow(nil)))
-		newest, _, _ := Newest(w.backups(), "v1", recovery.Here{})
+		newest, _ := Newest(w.backups(), "v1", nil)
 		w.want(newest.volumeID == b.id, "%s: a restore gets the former primary's disk", fate)
 		w.want(a.disk.equals(b.disk) && c.disk.equals(b.disk), "%s: a standby lacks the new primary's writes", fate)
 		w.want(c.promote(nil) != nil, "%s: there are two primaries", fate)
-	}
-}
-
-func TestRolledBackDrillIsDiscarded(t *testing.T) {
-	t.Parallel()
-	for _, deletesSnapshot := range []bool{false, true} {
-		w := newWorld(t)
-		_, b := w.pair()
-		w.must(w.force(b))
-		b.disk.cells[9] = 9
-		w.must(cmp.Or(b.backupByHand(), b.RollBack(t.Context(), b.snapshots.anchor())))
-		if deletesSnapshot {
-			b.snapshots = slices.DeleteFunc(b.snapshots, Snapshot.isPromotion)
-		}
-		w.must(errorOf(b.site(nil).Demote(t.Context(), true)))
-		newest, _, _ := Newest(w.backups(), "v1", recovery.Here{})
-		w.want(newest.volumeID != b.id, "deleted snapshot %v: a restore gets the drill's writes", deletesSnapshot)
 	}
 }
 
@@ -200,14 +197,15 @@ func TestSplitKeepsBothDisks(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
 	a, b := w.pair()
-	w.must(cmp.Or(a.write(0).backup(nil), w.force(b), b.write(1).backup(nil), b.write(2).backup(nil)))
+	w.must(cmp.Or(a.write(0).backup(nil), b.failsOver(""), b.write(1).backup(nil), b.write(2).backup(nil)))
 	w.want(b.record.Split == "", "a lost site is taken for a split")
 	w.must(cmp.Or(a.write(perRegion).backup(nil), b.write().backup(nil), b.write().backup(nil)))
 	w.want(a.record.Split != "" && b.record.Split != "", "a site does not report the split")
 	own := a.disk.clone()
 	w.must(cmp.Or(a.demote(nil), b.write().backup(nil)))
-	w.want(errors.Is(a.follow(nil), ErrSplit) && a.disk.equals(own), "a volume's own writes were overwritten")
-	w.must(cmp.Or(errorOf(a.site(nil).Demote(t.Context(), true)), a.follow(nil)))
+	w.must(a.follow(nil))
+	w.want(a.record.Split != "" && a.disk.equals(own), "a volume's own writes were overwritten")
+	w.must(cmp.Or(errorOf(Guest{a.site(nil)}.Demote(t.Context(), true)), b.write().backup(nil), a.follow(nil)))
 	w.want(own.equals(w.truth[a.snapshots.last(Snapshot.isDemotion).identity()]), "no snapshot keeps the disk")
 	w.want(!a.record.Discard && a.fullImports == 0, "the permission lasts, or all was copied")
 	w.wantOrderly(a, b)
@@ -234,30 +232,13 @@ func TestForceUndoesAnImport(t *testing.T) {
 	w.want(b.disk.equals(a.disk), "the promoted disk has never existed")
 }
 
-func TestForceFindsACommonMoment(t *testing.T) {
-	t.Parallel()
-	w := newWorld(t)
-	data, dataCopy := w.pair()
-	wal, walCopy := w.pair()
-	w.want(errors.Is(w.force(dataCopy, walCopy), fault.ErrInvalid), "disks of different moments were promoted")
-	for v, standby := range map[*fakeVolume]*fakeVolume{data: dataCopy, wal: walCopy} {
-		w.must(cmp.Or(errorOf(v.write(0).Take(t.Context(), "both")), v.backup(nil), standby.follow(nil)))
-	}
-	then := wal.disk.clone()
-	w.must(cmp.Or(wal.write(1).backup(nil), walCopy.follow(nil), w.force(dataCopy, walCopy)))
-	w.want(walCopy.disk.equals(then) && dataCopy.disk.equals(data.disk), "the disks are of different moments")
-	then = walCopy.write(2).disk.clone()
-	w.must(cmp.Or(walCopy.demote(nil), dataCopy.demote(nil), w.force(dataCopy, walCopy)))
-	w.want(walCopy.disk.equals(then), "a volume's own writes were rolled back")
-}
-
 func TestRefusedPromotionImportsTheWholeGroup(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
 	a, b := w.volume(), w.volume()
 	first, second := a.standby(), b.standby()
 	w.must(cmp.Or(a.write(0).backup(nil), b.write(0).backup(nil)))
-	_, err := Promote(t.Context(), []*Site{first.site(nil), second.site(nil)})
+	_, err := promote(t.Context(), first.site(nil), second.site(nil))
 	w.want(err != nil && first.disk.equals(a.disk) && second.disk.equals(b.disk), "after %v, a standby lags", err)
 }
 
@@ -296,49 +277,51 @@ func TestForcedPromotionKeepsItsNewestBackup(t *testing.T) {
 	}
 }
 
-func TestDrillHandsNothingOver(t *testing.T) {
-	t.Parallel()
-	w := newWorld(t)
-	a, b := w.pair()
-	w.must(cmp.Or(w.force(b), a.write(0).backup(nil)))
-	err := b.write(1).demote(nil)
-	w.want(err != nil && !b.record.Standby, "the drill's demotion has ended with %v", err)
-	w.must(b.discard())
-}
-
-func TestCopyHandsNothingOverBeforeItsPrimarysNextBackup(t *testing.T) {
-	t.Parallel()
-	w := newWorld(t)
-	_, b := w.pair()
-	b.name = "v1-drill"
-	w.must(w.force(b))
-	err := b.write(1).demote(nil)
-	w.want(err != nil && !b.record.Standby, "the drill's demotion has ended with %v", err)
-	w.must(cmp.Or(b.write(2).backup(nil), b.demote(nil)))
-}
-
-// The disks of a guest make their backups one after the other.
-func TestDrillHandsNoDiskOverWhileItsGuestGoesOn(t *testing.T) {
-	t.Parallel()
-	for _, c := range []struct {
-		cluster           string
-		demotes, isADrill bool
-	}{{"first", false, true}, {"first", true, false}, {"second", false, false}} {
-		w := newWorld(t)
-		member, slow := w.emptyVolume(), w.emptyVolume()
-		member.record.ClusterID, slow.record.ClusterID = c.cluster, "first"
-		slow.record.Members = &[]string{member.id}
-		w.must(cmp.Or(member.write(0).backup(nil), slow.write(0).backup(nil)))
-		b := slow.standby()
-		w.must(cmp.Or(w.force(b), member.write(1).backup(nil)))
-		if c.demotes {
-			w.must(member.demote(nil))
-		} else { // the member's standby has a policy
-			rival := member.rival()
-			rival.record.ClusterID = "second"
-			w.must(rival.write(2).backup(nil))
-		}
-		err := b.write(1).demote(nil)
-		w.want((err != nil) == c.isADrill && b.record.Standby != c.isADrill, "%+v: got %v", c, err)
+// guestPair returns the two disks of a guest, and their standbys.
+func (w *world) guestPair() (primaries, standbys []*fakeVolume) {
+	primaries = []*fakeVolume{w.emptyVolume(), w.emptyVolume()}
+	slices.SortFunc(primaries, func(a, b *fakeVolume) int { return cmp.Compare(a.id, b.id) })
+	for i, v := range primaries {
+		v.name, v.record.Together = fmt.Sprint("d", i), "g"
+		v.record.Partners = map[string][]string{"p": {primaries[1-i].id}}
 	}
+	w.must(w.backUpGuest(primaries...))
+	for _, v := range primaries {
+		s := v.standby()
+		s.name, standbys = v.name, append(standbys, s)
+	}
+	return primaries, standbys
+}
+
+func (w *world) backUpGuest(disks ...*fakeVolume) (err error) {
+	at := w.clock
+	for _, v := range disks {
+		w.clock = at
+		err = cmp.Or(err, v.write(0).backup(nil))
+	}
+	return err
+}
+
+func TestForceFindsACommonMoment(t *testing.T) {
+	t.Parallel()
+	atEachRequest(t, func(w *world, p *point) {
+		primaries, standbys := w.guestPair()
+		before := primaries[0].disk.clone()
+		w.must(w.backUpGuest(primaries...))
+		_, _ = Guest{standbys[0].site(p.kills), standbys[1].site(p.kills)}.Follow(t.Context())
+		w.must(w.force(standbys...))
+		isNew := standbys[1].disk.equals(primaries[1].disk)
+		w.want(standbys[0].disk.equals(map[bool]*disk{true: primaries[0].disk, false: before}[isNew]),
+			"the disks are of different moments")
+	})
+}
+
+func TestStandbysWaitForAWholeMoment(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	primaries, standbys := w.guestPair()
+	w.must(w.backUpGuest(primaries...))
+	whole := primaries[0].disk.clone()
+	w.must(cmp.Or(w.backUpGuest(primaries[0]), errorOf(Guest{standbys[0].site(nil), standbys[1].site(nil)}.Follow(t.Context()))))
+	w.want(standbys[0].disk.equals(whole), "a standby has a moment that its partner lacks")
 }

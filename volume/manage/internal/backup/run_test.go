@@ -89,10 +89,10 @@ func TestRequestsAreFew(t *testing.T) {
 		w.must(v.write(0).backupKeeping(8, counting("put", &pieces, &others)))
 		w.want(pieces == 1 && others <= 14, "a backup has made %d requests for pieces and %d others", pieces, others)
 		w.must(s.follow(counting("get", &pieces, &others)))
-		w.want(pieces == 1 && others <= 6, "a follow has made %d requests for pieces and %d others", pieces, others)
+		w.want(pieces == 1 && others <= 7, "a follow has made %d requests for pieces and %d others", pieces, others)
 	}
 	w.must(cmp.Or(s.follow(nil), s.follow(counting("get", &pieces, &others))))
-	w.want(pieces+others == 1, "a follow without news has made %d requests", pieces+others)
+	w.want(pieces+others == 2, "a follow without news has made %d requests", pieces+others)
 	w.must(v.backup(counting("put", &pieces, &others)))
 	w.want(pieces == 0 && len(w.backups()) == 8, "a repeated backup has sent %d pieces", pieces)
 	w.must(w.restore(counting("get", &pieces, &others), w.backups()[7]))

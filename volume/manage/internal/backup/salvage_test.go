@@ -3,6 +3,7 @@ package backup
 import (
 	"context"
 	"io"
+	"maps"
 	"strings"
 	"testing"
 	"time"
@@ -134,6 +135,7 @@ func TestSalvageTakesNothingFromADrill(t *testing.T) {
 		w.rot(b, 0)
 		if isFollowedDeleted {
 			w.must(w.rm(nil, followed))
+			maps.DeleteFunc(want.cells, func(cell uint64, _ byte) bool { return cell < perRegion }) // its past is unknown
 		} else {
 			w.rot(followed, 0)
 		}

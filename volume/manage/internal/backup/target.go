@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -55,7 +56,8 @@ type Target struct {
 
 	bandwidth int64 // how many bytes a backup reads in a second; 0 for no limit
 
-	outage atomic.Pointer[error] // of a request that is being repeated
+	outage  atomic.Pointer[error] // of a request that is being repeated
+	headers *sync.Map             // by the names of manifests, which never change
 }
 
 // Init makes an existing folder or bucket a target, and writes the target's file. It completes an earlier call.
@@ -206,7 +208,7 @@ func Open(ctx context.Context, f *targetfile.File) (*Target, error) {
 }
 
 func connect(ctx context.Context, f *targetfile.File) (*Target, error) {
-	t := &Target{Name: f.Name, storeID: f.StoreID, now: time.Now, pause: time.Second}
+	t := &Target{Name: f.Name, storeID: f.StoreID, now: time.Now, pause: time.Second, headers: new(sync.Map)}
 	where, err := locate(f.URL)
 	if err == nil {
 		t.key, err = age.ParseX25519Identity(f.Identity)

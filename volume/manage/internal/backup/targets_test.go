@@ -36,7 +36,7 @@ func TestNoPromotionThroughAnotherTarget(t *testing.T) {
 		if hasFollowed {
 			w.must(a.follow(nil))
 		}
-		_, err := Promote(t.Context(), []*Site{a.siteIn(vault)})
+		_, err := promote(t.Context(), a.siteIn(vault))
 		w.want(err != nil && a.record.Standby, "there are two primaries; after a follow: %v", hasFollowed)
 	}
 }
@@ -51,11 +51,11 @@ func TestRepeatedDemotionKeepsItsTarget(t *testing.T) {
 			if hasFollowed {
 				w.must(a.follow(nil))
 			}
-			_, err := a.siteIn(vault).Demote(t.Context(), discards)
+			_, err := Guest{a.siteIn(vault)}.Demote(t.Context(), discards)
 			w.want((err == nil) == (hasFollowed || discards), "followed %v, discards %v: got %v", hasFollowed, discards,
 				err)
 			w.want(discards || a.record.Target == "t", "the target of switches is %s, want t", a.record.Target)
-			_, err = Promote(t.Context(), []*Site{a.siteIn(vault)})
+			_, err = promote(t.Context(), a.siteIn(vault))
 			w.want(err != nil && a.record.Standby, "followed %v, discards %v: two primaries", hasFollowed, discards)
 		}
 	}
@@ -100,10 +100,10 @@ func TestNoPromotionByTheFinalBackupOfAnEarlierSwitch(t *testing.T) {
 	t.Parallel()
 	w, vault := newWorld(t), newWorld(t)
 	a, b := w.pair()
-	w.must(errorOf(a.write(0).siteIn(vault).Demote(t.Context(), false)))
-	w.must(errorOf(Promote(t.Context(), []*Site{b.siteIn(vault)})))
+	w.must(errorOf(Guest{a.write(0).siteIn(vault)}.Demote(t.Context(), false)))
+	w.must(errorOf(promote(t.Context(), b.siteIn(vault))))
 	w.must(cmp.Or(b.write(0).demote(nil), a.promote(nil)))
-	_, err := Promote(t.Context(), []*Site{b.siteIn(vault)})
+	_, err := promote(t.Context(), b.siteIn(vault))
 	w.want(err != nil && b.record.Standby, "there are two primaries")
 }
 
@@ -114,7 +114,7 @@ func TestDrillEndsInTheTargetOfItsDemotion(t *testing.T) {
 	other := a.standby()
 	w.must(cmp.Or(a.backupTo(vault), w.force(b.write()), w.force(other), a.write(0).backup(nil)))
 	w.must(cmp.Or(other.write(1).backupTo(vault), b.discard()))
-	w.must(errorOf(withPolicies(b.siteIn(vault), "t", "vault").Follow(t.Context())))
+	w.must(errorOf(Guest{withPolicies(b.siteIn(vault), "t", "vault")}.Follow(t.Context())))
 	w.want(!b.disk.equals(other.disk), "the standby has followed another drill")
 	w.must(b.follow(nil))
 	w.want(b.disk.equals(a.disk), "the standby has not returned to the primary")
@@ -125,7 +125,7 @@ func TestDiscardIsFollowedInTheOnlyTargetOfThePolicies(t *testing.T) {
 	w, vault := newWorld(t), newWorld(t)
 	a, b := w.pair()
 	w.must(cmp.Or(w.force(b), b.write(1).discard(), a.write(0).backupTo(vault)))
-	w.must(errorOf(withPolicies(b.siteIn(vault), "vault").Follow(t.Context())))
+	w.must(errorOf(Guest{withPolicies(b.siteIn(vault), "vault")}.Follow(t.Context())))
 	w.want(b.disk.equals(a.disk), "the standby waits for a target that it does not follow")
 }
 
@@ -142,7 +142,7 @@ func TestFurtherStandbyLeavesALostSite(t *testing.T) {
 		if state == "ahead" { // as of a target that lags
 			w.must(w.rm(nil, w.backups()[1]))
 		}
-		w.must(cmp.Or(w.force(b), errorOf(c.site(nil).Demote(t.Context(), true)), c.follow(nil)))
+		w.must(cmp.Or(w.force(b), c.follow(nil)))
 		w.want(c.disk.equals(a.disk), "a standby that is %s lacks the lost site's last disk", state)
 		w.must(cmp.Or(b.write(2).backup(nil), c.follow(nil)))
 		w.want(c.disk.equals(b.disk), "a standby that is %s has stayed with the lost site", state)

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/internal/fault"
-	"github.com/gravenio/graven/internal/volumes/schedule"
 	"github.com/gravenio/graven/internal/volumes/timeline"
 	"github.com/gravenio/graven/openapi"
 )
@@ -143,9 +142,7 @@ func (w *way) isAhead(b *openapi.Backup) bool {
 	if w.number > 0 || b.Identity == at.identity() {
 		return b.Number >= w.number
 	}
-	since := w.timeOf(at)
-	return w.local.find(b.Identity).Name == "" && at.isImported() &&
-		(b.TakenAt.After(since) || schedule.IsFuture(since, w.now()))
+	return at.isImported() && w.local.find(b.Identity).Name == "" && b.TakenAt.After(w.timeOf(at))
 }
 
 // timeOf returns when a snapshot's original was taken. An imported snapshot itself has the time of its import.

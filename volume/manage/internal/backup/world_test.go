@@ -29,6 +29,8 @@ type world struct {
 	truth  map[string]*disk // by identity
 	clock  time.Time
 	writes int
+	// headers, unless nil, is shared by all clients.
+	headers *sync.Map
 }
 
 func newWorld(t *testing.T) *world {
@@ -150,7 +152,10 @@ func (c *client) List(_ context.Context, prefix string, visit func(string, int64
 func (*client) Close() error { return nil }
 
 func (w *world) target(h hook) *Target {
-	return &Target{Name: "t", store: &client{w: w, before: h}, key: w.key, now: func() time.Time { return w.clock }}
+	return &Target{
+		Name: "t", store: &client{w: w, before: h}, key: w.key, now: func() time.Time { return w.clock },
+		headers: cmp.Or(w.headers, new(sync.Map)),
+	}
 }
 
 // point is one request of an operation.
