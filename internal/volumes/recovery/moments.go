@@ -71,8 +71,15 @@ func (p *planner) disksOf(series []string) (all []*disk) {
 func (p *planner) refuseMoments() {
 	for _, d := range where(p.open(), func(d *disk) bool { return !p.Apart && d.verdict.JobID == "" }) {
 		at := d.current()
-		unfit := where(p.disksOf(at.mates()), func(o *disk) bool {
-			isClose := at.time.Sub(o.current().time).Abs() <= seconds(p.MaxStepBackSeconds) && p.MaxStepBackSeconds > 0
+		partners := at.Partners
+		if !usesTarget(p.Request) { // a standby stays in its last guest, even if it steps back to a former one
+			partners = slices.Concat(partners, d.newest().Partners)
+		}
+		mates := slices.Compact(slices.Sorted(slices.Values(slices.Concat(partners, at.members))))
+		unfit := where(p.disksOf(mates), func(o *disk) bool {
+			// Disks that were taken one by one have no moment, so the user may say how close is close enough.
+			isClose := p.MaxStepBackSeconds > 0 && !slices.Contains(partners, o.series) &&
+				at.time.Sub(o.current().time).Abs() <= seconds(p.MaxStepBackSeconds)
 			return o.guest == d.guest && o.at >= 0 && ((!p.fits(d, o) && !isClose) || at.contradicts(o.current()))
 		})
 		switch {

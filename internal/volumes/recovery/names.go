@@ -31,18 +31,20 @@ func (p *planner) resolveNames() {
 	winners := map[*disk]*disk{} // by the losers
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
 		best := p.claimants(byName[name])
+		slices.SortFunc(best, func(a, b *disk) int { return cmp.Compare(a.series, b.series) })
 		for _, d := range where(byName[name], (*disk).isOpen) {
-			isForeign := d.site() != best[0].site()
+			winner := best[max(0, slices.IndexFunc(best, func(o *disk) bool { return o.site() == d.site() }))]
+			isForeign := d.site() != winner.site()
 			switch {
 			case len(best) == 1 && best[0] == d:
-			case p.Action == openapi.RecoveryFollow && (isForeign || slices.Contains(best, d) || p.isLater(d, best[0])):
+			case p.Action == openapi.RecoveryFollow && (isForeign || slices.Contains(best, d) || p.isLater(d, winner)):
 				d.takeSpareName()
 			case slices.Contains(best, d):
 				d.fail(ambiguous, "several volumes have that name (%s): choose a cluster with --of-cluster, or leave "+
 					"the other series out with --except", describe(best))
 			default:
-				winners[d] = best[0]
-				d.skip(namesake, "its name belongs to series %s: %s", best[0].series, d.howToRestore())
+				winners[d] = winner
+				d.skip(namesake, "its name belongs to series %s: %s", winner.series, d.howToRestore())
 			}
 		}
 	}

@@ -87,7 +87,7 @@ func (p *planner) makesStandbys() bool { return p.Standby || p.Action == openapi
 func (p *planner) isChosen(d *disk) bool {
 	groups := []string{d.spec.Together}
 	if b := d.current().backup; b != nil {
-		groups = append(groups, b.Together)
+		groups = append(groups, b.Together, d.newest().backup.Together)
 	}
 	isRetired := slices.ContainsFunc(groups, func(together string) bool { // its group has only other disks today
 		isIn := func(o *disk) bool { return o.volume != nil && o.volume.Protection.Together == together }

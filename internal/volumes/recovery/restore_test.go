@@ -81,6 +81,7 @@ func TestInterruptedRestore(t *testing.T) {
 		{"one disk is there", lateDisk, a + "followed=as", "", "a:present b@s"},
 		{"one has a job", lateDisk, "job restore a a@s", "", "a@s b@s"},
 		{"a job of an earlier moment", both, "job restore a a@s", "", "a@s b:no-common-moment"},
+		{"that job and a large step", both, "job restore a a@s", "max-step=900", "a@s b:no-common-moment"},
 		{"a job of another series", wholeGuest, "job restore a c@s", "", "a:in-use b:in-use"},
 		{"the site has gone on", both, a + "followed=as", "", "a:split b:split"},
 		{"with the first run's time", both, a + "followed=as", "at=1", "a:present b@s"},

@@ -131,7 +131,10 @@ func (c *checker) checkAge(d *volume) {
 	n, own := c.nightOf(d), c.permitted(d)
 	c.want(slices.Contains(own, n), d, "it gets a permitted backup")
 	isKnown := !c.request.Force || c.best(d) == own[len(own)-1] // a standby records only its last moment
-	c.want(n >= c.best(d) || !isKnown, d, "it gets no older moment than its group needs")
+	lacksDisk := slices.ContainsFunc(c.membersAt(d, c.best(d)), func(o *volume) bool {
+		return len(c.permitted(o)) == 0 && !c.isExcepted(o)
+	})
+	c.want(n >= c.best(d) || !isKnown || lacksDisk, d, "it gets no older moment than its group needs")
 	c.want(own[len(own)-1]-n <= 1 || c.request.MaxStepBackSeconds > 0, d, "a large step back needs consent")
 }
 
