@@ -11,7 +11,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/gravenio/graven/internal/volumes/imported"
+	"github.com/gravenio/graven/internal/volumes/jobkind"
 	"github.com/gravenio/graven/internal/volumes/schedule"
 	"github.com/gravenio/graven/store/internal/protection"
 	"github.com/gravenio/graven/store/internal/schema"
@@ -36,6 +36,12 @@ type nights struct {
 
 func newNights(t *testing.T, policies ...PolicySettings) *nights {
 	t.Helper()
+	return newNightsWith(t, nil, policies...)
+}
+
+// newNightsWith has an agent that takes some kinds of jobs.
+func newNightsWith(t *testing.T, kinds []string, policies ...PolicySettings) *nights {
+	t.Helper()
 	n := &nights{t: t, s: jobStore(t), writers: map[string]WriterRef{}, done: map[string]int{}}
 	n.backups = map[string]int{}
 	n.now = time.Now().UTC().Truncate(schedule.Day).Add(36 * time.Hour)
@@ -43,7 +49,7 @@ func newNights(t *testing.T, policies ...PolicySettings) *nights {
 		check(t, n.s.SetPolicy(t.Context(), p))
 	}
 	d := daemon(t, n.s, func(r *RegisterRequest) { r.LeaseTTL = MaxLeaseTTL })
-	agent := ClaimJobRequest{DaemonID: d.DaemonID, Stores: []string{"/"}, Targets: []string{"offsite"}}
+	agent := ClaimJobRequest{DaemonID: d.DaemonID, Stores: []string{"/"}, Targets: []string{"offsite"}, Kinds: kinds}
 	wantClaim(t, n.s, "an agent", agent, nil)
 	return n
 }
@@ -219,24 +225,6 @@ func TestPolicyKeepsTheSnapshotsOfBackups(t *testing.T) {
 	n.alarms("", "")
 }
 
-func TestPolicyKeepsARestoredSnapshotUntilTheFirstBackup(t *testing.T) {
-	t.Parallel()
-	n := newNights(t, nightly("a", "offsite"))
-	v := n.volume("a")
-	restored := snapshot(schedule.SnapshotName("a", n.now.AddDate(0, 0, -1)))
-	restored.SnapshotID = uuid.UUID(imported.CopyOf(uuid.New())).String()
-	n.report(v.VolumeID, []Snapshot{restored})
-	n.failing = "backup"
-	for range 4 {
-		n.pass(1)
-	}
-	n.has(v, "a5 a1 a0")
-
-	n.failing = ""
-	n.pass(1)
-	n.has(v, "a1 a0")
-}
-
 func TestPoliciesShareATarget(t *testing.T) {
 	t.Parallel()
 	n := newNights(t, nightly("a", "offsite"), nightly("b", "offsite"))
@@ -266,6 +254,28 @@ func TestPolicyTakesAGroupAtOneMoment(t *testing.T) {
 		taken[j.Creator] += len(j.Volumes)
 	}
 	check(t, equal("jobs", len(waiting), 2), equal("volumes by creator", fmt.Sprint(taken), "map[bob:1 graven:2]"))
+}
+
+func TestPolicyOfOneDiskBacksUpItsGuest(t *testing.T) {
+	t.Parallel()
+	n := newNights(t, nightly("a", "offsite"), nightly("local", ""))
+	system, swap, scratch := n.volume("a"), n.volume("local"), n.volume()
+	data, w := withSnapshot(t, n.s)
+	n.writers[data.VolumeID] = w
+	for _, v := range []*Volume{system, data, swap, scratch} {
+		check(t, n.s.SetProtection(t.Context(), v.Name, ProtectionChange{Together: new("vm1")}))
+	}
+	for range 4 {
+		n.pass(1)
+	}
+	n.has(system, "monday a1 a0")
+	n.has(data, "monday a1 a0")
+	n.has(swap, "monday local1 local0")
+	n.has(scratch, "monday")
+	n.alarms("", "")
+	partners, guest := n.s.View().Partners(data.VolumeID)
+	check(t, equal("backups", n.done["backup"], 8), equal("other disks", len(guest), 1),
+		equal("partners", fmt.Sprint(partners["a"]), "["+system.VolumeID+"]"))
 }
 
 func TestMemberThatGetsNoMoreBackupsIsNotAwaited(t *testing.T) {
@@ -348,7 +358,8 @@ func TestPolicyBacksUpACommonMoment(t *testing.T) {
 	for _, v := range []*Volume{a, b} {
 		check(t, n.s.SetProtection(t.Context(), v.Name, ProtectionChange{Together: new("vm1")}))
 	}
-	check(t, equal("partners", fmt.Sprint(n.s.View().Partners(a.VolumeID)["a"]), "["+b.VolumeID+"]"))
+	partners, _ := n.s.View().Partners(a.VolumeID)
+	check(t, equal("partners", fmt.Sprint(partners["a"]), "["+b.VolumeID+"]"))
 	n.slow = map[string]bool{a.VolumeID: true}
 	n.pass(0)
 	n.slow[b.VolumeID] = true
@@ -540,65 +551,38 @@ func (n *nights) standby(primary *FollowedPrimary, ages ...int) *Volume {
 	return v
 }
 
-func TestStandbyLearnsWhatItsGroupImports(t *testing.T) {
+// An agent of the previous release would update only the first volume of a job.
+func TestStandbysOfAGuestFollowInOneJob(t *testing.T) {
 	t.Parallel()
-	n := newNights(t, nightly("a", "offsite"))
-	ahead, behind := n.standby(nil, 4, 3), n.standby(nil, 4)
-	imports := func(v *Volume, age int) {
-		begun := ProtectionReport{Importing: new(n.now.AddDate(0, 0, -age))}
-		check(t, n.s.ReportProtection(t.Context(), v.Name, begun))
-	}
-	ages := func(v *Volume) string {
-		var all []int
-		for _, at := range n.s.View().Frontiers(v.VolumeID) {
-			all = append(all, int(n.now.Sub(at)/schedule.Day))
+	former := slices.DeleteFunc(jobkind.Names(), func(kind string) bool { return kind == jobkind.Guest })
+	for want, kinds := range map[string][]string{"[1 1]": former, "[2]": append(jobkind.Names(), jobkind.Guest)} {
+		n := newNightsWith(t, kinds, nightly("a", "offsite"))
+		n.standby(nil, 0)
+		n.standby(nil, 0)
+		n.stalled = "follow"
+		n.pass(0)
+		var sizes []int
+		waiting, _ := n.s.View().Jobs("", MaxJobs, JobFilter{Unfinished: true})
+		for _, j := range waiting {
+			sizes = append(sizes, len(j.Volumes))
 		}
-		return fmt.Sprint(all)
+		check(t, equal("volumes of the jobs", fmt.Sprint(sizes), want))
 	}
-	check(t, equal("the frontiers after the imports", ages(ahead)+ages(behind), "[][3]"))
-	imports(ahead, 1)
-	check(t, equal("the frontiers during an import", ages(behind), "[1]"))
-	imports(behind, 1)
-	check(t, equal("the frontiers after an attempt", ages(behind), "[]"))
 }
 
-func TestStandbysWithoutACommonMomentAreLate(t *testing.T) {
+// An import has stopped after the first disk, so a failover needs that disk's snapshot of the other's moment.
+func TestStandbyKeepsTheMomentOfItsPartner(t *testing.T) {
 	t.Parallel()
-	for common, kind := range map[int]string{4: "", 8: "policy-late"} {
+	for isPartner, want := range map[bool]string{true: "map[2:true 3:true]", false: "map[2:true 3:true 4:true]"} {
 		n := newNights(t, nightly("a", "offsite"))
-		partner := n.standby(nil, common, 2, 0)
-		n.standby(&FollowedPrimary{Together: "vm", Partners: []string{partner.VolumeID}}, common, 3, 1)
-		n.alarms(kind, "--force --dry-run`")
+		ahead := n.standby(nil, 4, 3, 2, 1, 0)
+		primary := &FollowedPrimary{Together: "vm", Snapshot: schedule.SnapshotName("a", n.now.AddDate(0, 0, -4))}
+		if isPartner {
+			primary.Partners = []string{ahead.VolumeID}
+		}
+		n.standby(primary, 4)
+		check(t, equal("the ages of the deleted snapshots", n.deletedAges(), want))
 	}
-
-	never := newNights(t, nightly("a", "offsite"))
-	never.now = never.now.AddDate(0, 0, 8)
-	never.standby(&FollowedPrimary{Together: "vm", Partners: []string{never.standby(nil, 1).VolumeID}}, 0)
-	never.alarms("policy-late", "--force --dry-run`")
-
-	n := newNights(t, nightly("a", "offsite")) // the other disk has moved to another policy, and is up to date
-	moved := n.standby(nil, 8)
-	fresh := ProtectionReport{Target: "offsite", Newest: &TargetState{Snapshot: "s", TakenAt: n.now}}
-	check(t, n.s.ReportProtection(t.Context(), moved.Name, fresh))
-	n.standby(&FollowedPrimary{Together: "vm"}, 8, 1, 0)
-	n.alarms("policy-late", "the same policy, or different groups")
-}
-
-// The slow disk will import one of the moments since its last one, and a forced promotion needs that in both.
-func TestStandbyKeepsTheMomentsThatASlowerOneAwaits(t *testing.T) {
-	t.Parallel()
-	n := newNights(t, nightly("a", "offsite"))
-	n.standby(nil, 6, 5, 4, 3, 2, 1, 0)
-	n.standby(nil, 6, 4)
-	check(t, equal("the ages of the deleted snapshots", n.deletedAges(), "map[5:true 6:true]"))
-}
-
-func TestStandbyAwaitsNoDiskWhosePrimaryHasLostThePolicy(t *testing.T) {
-	t.Parallel()
-	n := newNights(t, nightly("a", "offsite"))
-	n.standby(nil, 4, 3, 2, 1, 0)
-	n.standby(&FollowedPrimary{Together: "vm", Policies: []string{"other"}}, 4)
-	check(t, equal("the ages of the deleted snapshots", n.deletedAges(), "map[2:true 3:true]"))
 }
 
 // deletedAges returns the ages in days of the snapshots that a leader wants to delete.
@@ -830,7 +814,9 @@ func protectionMutations() (all []mutate.Mutation) {
 		{"restored records cause no job", "protection/plan", "!t.Reconciliation(v.VolumeRow).Due", "true"},
 		{"a restored policy deletes nothing", "protection/plan", "t.isPaused(p)", "false"},
 		{"a frontier keeps its snapshots", "protection/plan", "!slices.Contains(shared, id)", "true"},
-		{"a standby sees an import of its group", "protection/standbys", "v.Site.Importing", "time.Time{}"},
+		{"a partner's moment stays", "protection/standbys", "v.Snapshots[i].Name == theirs.Snapshot", "false"},
+		{"a policy takes the whole guest", "protection/groups", "len(rec.Policies) > 0", "false"},
+		{"an earlier agent follows one disk", "protection/standbys", "!t.jobs.FollowsGuests(p.Backup)", "false"},
 		{"a deleted claim gets no job", "protection/table", "schedule.DeletedClaimPrefix", `"/"`},
 		{"a failure is told at once", "protection/problems", "!t.hasFailed(v, p)", "true"},
 		{"the better agent gets the job", "jobs/targets", "access == writable", "true"},
@@ -887,12 +873,4 @@ func TestPolicyWaitsForTheEndOfARestoreJob(t *testing.T) {
 		posted(n.s.ReportJob(t.Context(), job.JobID, JobReport{ClaimID: claim, State: JobDone})))
 	n.pass(0)
 	check(t, equal("backups after the restore", n.done["backup"], 1))
-}
-
-func TestStandbyAwaitsNoExemptedDisk(t *testing.T) {
-	t.Parallel()
-	n := newNights(t, nightly("a", "offsite"))
-	swap := n.standby(nil, 4)
-	n.standby(&FollowedPrimary{Together: "vm", Members: &[]string{swap.VolumeID}, BackedUp: &[]string{}}, 4, 3, 2, 1, 0)
-	check(t, equal("the ages of the deleted snapshots", n.deletedAges(), "map[2:true 3:true 4:true]"))
 }

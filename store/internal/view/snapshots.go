@@ -108,16 +108,6 @@ func (v *VolumeRow) UnfinishedImport() *UnfinishedImport {
 	return nil
 }
 
-// OldestImported returns the ID of the first snapshot that an import or a restore has made, or "".
-func (v *VolumeRow) OldestImported() string {
-	for i := range v.Snapshots {
-		if imported.Is(snapshotID(&v.Snapshots[i])) {
-			return v.Snapshots[i].SnapshotID
-		}
-	}
-	return ""
-}
-
 func snapshotID(s *schema.Snapshot) imported.ID {
 	id, _ := uuid.Parse(s.SnapshotID) // it was checked when it was reported
 	return id
