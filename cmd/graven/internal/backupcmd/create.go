@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/volumes/imported"
@@ -46,12 +47,29 @@ func (c *call) backUp(ctx context.Context, volumes []string, takesOver bool) (ma
 			return nil, err
 		}
 	}
-	for _, name := range volumes {
+	for i, name := range volumes {
 		r := openapi.JobRequest{Kind: openapi.JobBackup, Volume: name, Snapshot: snapshot, TakeOver: takesOver}
-		some, err := c.job(ctx, r)
-		if made = append(made, some...); err != nil {
+		run := c.job
+		if c.noWait && i > 0 {
+			run = c.startBeside
+		}
+		some, err := run(ctx, r)
+		if made = append(made, some...); err != nil && len(volumes) > 1 {
+			return made, fault.AddHint(err, "the guest's backup is incomplete: repeat the command; its disks keep "+
+				"the snapshot "+snapshot+" until you delete it")
+		} else if err != nil {
 			return made, err
 		}
 	}
 	return made, nil
+}
+
+// startBeside names a job only in a note, because the output of --no-wait is one job.
+func (c *call) startBeside(ctx context.Context, r openapi.JobRequest) ([]openapi.Backup, error) {
+	r.Target = c.target
+	job, err := c.start(ctx, r)
+	if err == nil {
+		ui.Note(c.Err, "note: job %s backs up %s of the same guest", job.JobID, job.Volume)
+	}
+	return nil, err
 }

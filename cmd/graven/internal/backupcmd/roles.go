@@ -144,6 +144,8 @@ func (r *changeOfRoles) run(ctx context.Context, dryRun bool) (err error) {
 		for _, it := range guest {
 			if err != nil && !r.hasRole(ctx, it) {
 				it.fail(err)
+			} else if r.request.Force && it.Snapshot != "" {
+				r.noteImport(ctx, it)
 			}
 		}
 	}
@@ -168,14 +170,8 @@ func (r *changeOfRoles) change(ctx context.Context, guest []*item) error {
 			standbys = append(standbys, it.Volume)
 		}
 	}
-	for _, target := range slices.Compact(slices.Sorted(slices.Values(targets))) {
-		made, err := (&call{App: r.App, target: target, noWait: r.noWait}).backUp(ctx, primaries, true)
-		if r.made = append(r.made, made...); err != nil {
-			return err
-		}
-	}
-	if len(standbys) == 0 {
-		return nil
+	if err := r.takeOver(ctx, primaries, targets); err != nil || len(standbys) == 0 {
+		return err
 	}
 
 	c := &call{App: r.App, target: r.target, noWait: r.noWait}
@@ -197,6 +193,21 @@ func (r *changeOfRoles) change(ctx context.Context, guest []*item) error {
 	return err
 }
 
+// takeOver ends the other sites' timelines. It goes on after a target that fails, which may be lost with its site.
+func (r *changeOfRoles) takeOver(ctx context.Context, primaries, targets []string) (first error) {
+	for _, target := range slices.Compact(slices.Sorted(slices.Values(targets))) {
+		c := &call{App: r.App, target: target, noWait: r.noWait}
+		_, err := c.withFile(ctx) // or else the jobs would wait for an agent
+		if err == nil {
+			var made []openapi.Backup
+			made, err = c.backUp(ctx, primaries, true)
+			r.made = append(r.made, made...)
+		}
+		first = cmp.Or(first, err)
+	}
+	return first
+}
+
 func withVolumes(r openapi.JobRequest, names []string) openapi.JobRequest {
 	if r.Volumes = names; len(names) == 1 {
 		r.Volume, r.Volumes = names[0], nil
@@ -206,12 +217,31 @@ func withVolumes(r openapi.JobRequest, names []string) openapi.JobRequest {
 
 // hasRole is for a job that has failed. A promotion can fail only for a disk that turns out to have left its guest.
 func (r *changeOfRoles) hasRole(ctx context.Context, it *item) bool {
-	m, err := r.manager()
-	if err != nil || r.request.Kind != openapi.JobPromote || it.Reason == recovery.TakesOver {
+	if r.request.Kind != openapi.JobPromote || it.Reason == recovery.TakesOver {
 		return false
 	}
-	v, err := m.Find(ctx, it.Volume)
-	return err == nil && v.Protection != nil && !v.Protection.Standby
+	has := r.protectionOf(ctx, it)
+	return has != nil && !has.Standby
+}
+
+// noteImport corrects the moment of a failover's plan, which has not read the target, if the job has found a later one.
+func (r *changeOfRoles) noteImport(ctx context.Context, it *item) {
+	has := r.protectionOf(ctx, it)
+	if has == nil || has.Primary == nil || has.Primary.Snapshot == it.Snapshot || it.Reason == recovery.TakesOver {
+		return
+	}
+	it.Snapshot, it.TakenAt, it.StepBackSeconds = has.Primary.Snapshot, nil, 0
+	it.Reason, it.Detail = "newest", "it has imported its guest's newest moment"
+}
+
+// protectionOf returns nil if the volume can't be looked up.
+func (r *changeOfRoles) protectionOf(ctx context.Context, it *item) *openapi.Protection {
+	if m, err := r.manager(); err == nil {
+		if v, err := m.Find(ctx, it.Volume); err == nil {
+			return v.Protection
+		}
+	}
+	return nil
 }
 
 // addLateFailures plans again after a promotion. Its jobs have imported the last backups, and only these name the disks

@@ -86,42 +86,46 @@ func TestFailoverAfterADiskWasDeleted(t *testing.T) {
 	}
 }
 
-// Two standbys that each took the newest backup after a slow import could miss each other's moments for good.
-func TestStandbySkipsNoMomentOfItsGroup(t *testing.T) {
+func TestStandbysImportOnlyWholeMoments(t *testing.T) {
 	t.Parallel()
 	first := newSite(t, nil)
 	second := newSite(t, first)
 	first.create("system", "a", "--together vm")
 	first.create("data", "a", "--together vm")
-	backUp := func(name string) {
-		nextSecond(t)
-		first.run(fmt.Sprintf("volume snapshot create system@%s data@%[1]s", name))
-		first.run("backup create system@" + name)
-		first.run("backup create data@" + name)
+	backUp := func(snapshot string, names ...string) {
+		first.run(fmt.Sprintf("volume snapshot create system@%s data@%[1]s", snapshot))
+		for _, name := range names {
+			first.run("backup create " + name + "@" + snapshot)
+		}
 	}
-	backUp("one")
+	backUp("one", "system", "data")
 	second.run("backup restore data --to data --standby --together vm")
-	backUp("two")
-	backUp("three")
+	backUp("two", "system", "data")
 	second.run("backup restore system --to system --standby --together vm")
-	backUp("four")
+	backUp("three", "system", "data")
+	backUp("half", "system")
 
 	second.run("policy set mirror --every 5s --keep-last 50 --backup offsite")
 	second.run("volume set data --policy mirror")
-	var names []string
-	await.Until(t, "the newest backup", func() bool {
-		names = nil
-		for _, s := range second.snapshots("data") {
-			names = append(names, s.Name)
+	for name, want := range map[string][]string{"data": {"one", "three"}, "system": {"two", "three"}} {
+		await.Until(t, "the newest moment", func() bool { return second.followed(name) == "three" })
+		if got := second.snapshotNames(name); !slices.Equal(got, want) {
+			t.Errorf("standby %s has imported %v, want %v", name, got, want)
 		}
-		return slices.Contains(names, "four") && !slices.Contains(names, "unfinished-import")
-	})
-	if want := []string{"one", "three", "four"}; !slices.Equal(names, want) {
-		t.Errorf("the standby has imported %v, want %v", names, want)
 	}
 }
 
-func TestRestoreOfOneVolumeAfterAFailoverAndADrill(t *testing.T) {
+// followed returns the name of the snapshot that a standby has imported last.
+func (s *site) followed(name string) string { return s.find(name).Protection.Primary.Snapshot }
+
+func (s *site) snapshotNames(name string) (names []string) {
+	for _, one := range s.snapshots(name) {
+		names = append(names, one.Name)
+	}
+	return names
+}
+
+func TestRestoreOfOneVolumeAfterAFailover(t *testing.T) {
 	t.Parallel()
 	first := newSite(t, nil)
 	second := newSite(t, first)
@@ -176,7 +180,7 @@ func TestSwitchFailsForADiskWhoseNameAnotherDiskHasGot(t *testing.T) {
 	rename(first)
 	first.run("volume demote --all --target offsite")
 	for range 2 {
-		second.fails("volume promote --all --target offsite", "given its name to the volume that is called next")
+		second.fails("volume promote --all --target offsite", "given the name db to the disk that is called next")
 	}
 	rename(second)
 	second.run("volume promote --all --target offsite")
@@ -203,23 +207,51 @@ func TestLargeStepBackNeedsConsent(t *testing.T) {
 	await.Within(t, 5*time.Minute, "a lag that is not usual", func() bool {
 		return newestBackup(second.find("system")).Sub(stalled) > 40*time.Second
 	})
-	second.run("volume set system --policy none")
-	await.Until(t, "the last import", func() bool { return second.isIdle("system") })
 
-	second.fails("volume promote --all --force", "--max-step-back")
-	second.fails("volume promote data system --force", "--max-step-back")
+	second.fails("volume promote --all --force --as-is", "--max-step-back")
+	second.fails("volume promote data --force --as-is", "--max-step-back")
 	jobs := apiclient.NewJobs(second.api)
-	request := openapi.JobRequest{Kind: openapi.JobPromote, Volumes: []string{"data", "system"}, Force: true}
-	job, err := jobs.Start(t.Context(), request, "")
-	if err == nil {
-		_, err = jobs.Wait(t.Context(), job.JobID, nil)
-	}
+	request := openapi.JobRequest{Kind: openapi.JobPromote, Volumes: []string{"data", "system"}}
+	request.Force, request.AsIs = true, true
+	var job *openapi.Job
+	await.NoError(t, func() (err error) { // between two imports
+		job, err = jobs.Start(t.Context(), request, "")
+		return err
+	})
+	_, err := jobs.Wait(t.Context(), job.JobID, nil)
 	if err == nil || !strings.Contains(err.Error(), "would lose") || !second.find("system").Protection.Standby {
 		t.Fatalf("a job without consent has ended with %v", err)
 	}
 	second.restores("volume promote --all --force --max-step-back 1h --dry-run", "[{data planned} {system planned}]")
-	second.run("volume promote --all --force --max-step-back 1h")
+	second.run("volume promote --all --force --as-is --max-step-back 1h")
 	second.holds("system", "a")
+}
+
+// The plan of a failover reads no target, but its job does.
+func TestFailoverCompletesAHalfImportedMoment(t *testing.T) {
+	t.Parallel()
+	first := newSite(t, nil)
+	second := newSite(t, first)
+	first.create("system", "a", "--together vm")
+	first.create("data", "b", "--together vm")
+	first.run("backup create system")
+	second.restores("backup restore --all --standby", "[{data restored} {system restored}]")
+	first.write("data", "x")
+	newest := first.backups("backup create system")[0].Snapshot
+	jobs := apiclient.NewJobs(second.api)
+	request := openapi.JobRequest{Kind: openapi.JobFollow, Volume: "system", Target: "offsite"}
+	job, err := jobs.Start(t.Context(), request, "")
+	second.ok(nil, err)
+	second.ok(jobs.Wait(t.Context(), job.JobID, nil))
+
+	out, said, status := second.try("volume promote system --force -o json")
+	var result struct{ Plan []openapi.Verdict }
+	second.ok(nil, json.Unmarshal([]byte(out), &result))
+	isOlder := func(v openapi.Verdict) bool { return v.Snapshot != newest || v.Reason != "newest" }
+	if status != 0 || len(result.Plan) != 2 || slices.ContainsFunc(result.Plan, isOlder) {
+		t.Errorf("exit status %d, want the moment %s: %s%s", status, newest, out, said)
+	}
+	second.holds("data", "x")
 }
 
 func (s *site) isIdle(name string) bool {
@@ -257,10 +289,12 @@ func newGuestWithBackups(t *testing.T) (s *site, damage func()) {
 	s = newSite(t, nil)
 	s.create("system", "a", "--together vm")
 	s.create("data", "b", "--together vm")
+	s.run("volume snapshot create system@s data@s")
 	for _, name := range []string{"system", "data"} {
-		s.run("volume snapshot create " + name + "@of-" + name)
-		s.run("backup create " + name + "@of-" + name)
-		s.run("volume snapshot rm " + name + "@of-" + name)
+		s.run("backup create " + name + "@s")
+	}
+	for _, name := range []string{"system", "data"} {
+		s.run("volume snapshot rm " + name + "@s")
 		s.write(name, "x")
 	}
 	pieces, _ := filepath.Glob(s.folder + "/pieces/" + s.find("data").VolumeID + "/*/*")
@@ -413,7 +447,7 @@ func TestClustersShareATarget(t *testing.T) {
 	ours.ok(nil, err)
 	got, _ := json.Marshal(fromRoute)
 	want, _ := json.Marshal(fromLibrary)
-	if string(got) != string(want) || len(fromRoute.Items) != 2 || !strings.Contains(string(got), "other-cluster") {
+	if string(got) != string(want) || len(fromRoute.Items) != 2 || !strings.Contains(string(got), "namesake") {
 		t.Errorf("the route answers\n%s, and the library\n%s", got, want)
 	}
 	request.InPlace = true
@@ -434,7 +468,7 @@ func TestSiteIsRestoredASecondTime(t *testing.T) {
 	nextSecond(t)
 	second.run("backup create v")
 
-	third.fails("backup restore --all", "may be that of a rehearsal")
+	third.fails("backup restore --all", "several sites have written it")
 	third.restores("backup restore --all --of-cluster "+second.clusterID(), "[{v restored}]")
 	third.holds("v", "b")
 	if all, _ := third.m.ListBackups(t.Context(), "offsite", manage.SnapshotName{}); len(all) != 2 {
@@ -604,7 +638,7 @@ func TestCopyOfABackupJoinsNoGuest(t *testing.T) {
 	copies(first, "beside-original", false)
 	second.run("backup restore v --to mirror --standby")
 	copies(second, "beside-standby", false)
-	second.run("volume promote mirror --force")
+	second.run("volume promote mirror --force --as-is")
 	copies(second, "after-failover", false)
 
 	third.restores("backup restore --all", "[{v restored}]")
@@ -810,7 +844,7 @@ func TestPromotionBacksUpTheGroupAndPoliciesOfTheFinalBackup(t *testing.T) {
 	}
 }
 
-func TestCopyForADrillReplacesNoStandby(t *testing.T) {
+func TestDeletedStandbyComesBack(t *testing.T) {
 	t.Parallel()
 	first := newSite(t, nil)
 	second := newSite(t, first)
@@ -819,11 +853,11 @@ func TestCopyForADrillReplacesNoStandby(t *testing.T) {
 	}
 	first.create("v", "a", "--policy mirror")
 	first.awaitBackup("v")
-	second.run("backup restore v --to drill --standby --policy none")
+	second.run("backup restore v --to idle --standby --policy none")
 	if _, said, _ := second.try("backup follow mirror --all --dry-run"); !strings.Contains(said, "imports nothing") {
 		t.Errorf("follow says %q of a standby without a policy", said)
 	}
-	second.run("volume promote drill --force")
+	second.run("volume rm idle --yes --snapshots")
 	second.restores("backup follow mirror --all", "[{v restored}]")
 	second.restores("backup follow mirror --all", "[{v exists}]")
 
@@ -838,25 +872,18 @@ func TestCopyForADrillReplacesNoStandby(t *testing.T) {
 	})
 }
 
-func TestFailoverNamesADiskWithAnotherPolicyOrWithout(t *testing.T) {
+func TestFailoverNamesADiskWithoutAStandby(t *testing.T) {
 	t.Parallel()
 	first := newSite(t, nil)
 	second := newSite(t, first)
-	for _, name := range []string{"swap", "data", "system"} {
-		first.create(name, "a", "--together vm")
-		if name != "swap" {
-			first.run("backup create " + name)
-		}
-	}
-	wantSwap := func(line string) {
-		if _, said, _ := second.try(line + " --dry-run"); !strings.Contains(said, first.find("swap").VolumeID) {
-			t.Errorf("%s does not name the disk without a backup: %s", line, said)
-		}
-	}
-	wantSwap("backup restore --all")
+	first.create("system", "a", "--together vm")
+	first.create("data", "a", "--together vm")
+	first.run("backup create system")
 	second.run("backup restore system --to system --standby")
-	wantSwap("volume promote --all --force")
-	second.fails("volume promote --all --force", first.find("data").VolumeID+": it belongs to the group of system")
+	data := first.find("data").VolumeID
+	second.restores("volume promote --all --force --dry-run --except "+data, "[{system planned}]")
+	second.fails("volume promote --all --force", "the role of "+data+" was not changed")
+	second.holds("system", "a")
 }
 
 func TestFailoverDoesWithoutADiskThatWasExempted(t *testing.T) {
@@ -873,7 +900,7 @@ func TestFailoverDoesWithoutADiskThatWasExempted(t *testing.T) {
 	second.run("volume promote --all --force")
 }
 
-func TestPlannedSwitchEndsInNoDrill(t *testing.T) {
+func TestPlannedSwitchAfterAFailoverIsASplit(t *testing.T) {
 	t.Parallel()
 	first := newSite(t, nil)
 	second := newSite(t, first)
@@ -898,20 +925,6 @@ func TestPlannedSwitchEndsInNoDrill(t *testing.T) {
 	first.run("volume demote v --discard") // a failover
 	second.run("volume promote --all")
 	second.run("volume promote v")
-}
-
-func TestDrillOnTheStandbyItselfGetsNoTwin(t *testing.T) {
-	t.Parallel()
-	_, second := mirroredGuest(t)
-	second.run("volume set system --policy none")
-	second.run("volume promote system --force")
-	second.fails("backup follow mirror --all", "demote system --discard")
-	await.Until(t, "the alarm", func() bool {
-		return strings.Contains(second.alarms(openapi.AlarmBackupTarget), "has the disk of a drill")
-	})
-	if list, _ := listVolumes(t.Context(), second.api, order{}, openapi.ListVolumesParams{}); len(list.volumes) != 2 {
-		t.Errorf("the second site has %d volumes, want 2", len(list.volumes))
-	}
 }
 
 // A policy must not delete a planned backup before its job begins, nor before the user has repeated a failed run.
@@ -968,6 +981,6 @@ func TestNamedPromotionFollowsItsPlan(t *testing.T) {
 	first.run("volume demote v --target offsite")
 
 	second.ok(second.m.InitTarget(t.Context(), "vault", t.TempDir()))
-	second.fails("volume promote v --target vault --targets "+second.Targets(), "has handed its own disk over")
+	second.fails("volume promote v --target vault --targets "+second.Targets(), "another site has written it")
 	second.fails("volume promote nobody --target offsite", "nobody")
 }

@@ -1,14 +1,16 @@
 package volumecmd
 
 import (
+	"bytes"
+	"encoding/json"
 	"fmt"
 	"strings"
 	"testing"
 
-	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/volume/manage/jobclient"
+	"github.com/gravenio/graven/test/await"
+	"github.com/gravenio/graven/volume/manage"
 )
 
 // clusterID returns as much of the ID as lists and errors show.
@@ -40,10 +42,11 @@ func TestRestoreAfterAFailoverTakesNoStaleDisk(t *testing.T) {
 	fresh.holds("copy", "b")
 }
 
-func TestFailoverKeepsNoForgottenDrill(t *testing.T) {
-	t.Parallel()
-	first := newSite(t, nil)
-	second := newSite(t, first)
+// splitSites returns two sites that have both written v since a failover, which only the first site has noticed.
+func splitSites(t *testing.T) (first, second *site) {
+	t.Helper()
+	first = newSite(t, nil)
+	second = newSite(t, first)
 	first.create("v", "a", "")
 	first.run("backup create v")
 	second.run("backup restore v --to v --standby")
@@ -51,27 +54,134 @@ func TestFailoverKeepsNoForgottenDrill(t *testing.T) {
 	second.write("v", "x")
 	first.write("v", "b")
 	first.run("backup create v")
+	return first, second
+}
 
-	for _, choice := range []string{"--all --force", "v --force", "--all", "v"} {
+func TestRepeatedFailoverNeedsAChoice(t *testing.T) {
+	t.Parallel()
+	_, second := splitSites(t)
+	choices := []string{"--all --force", "v --force", "--all", "v"}
+	for _, choice := range choices {
 		second.fails("volume promote "+choice, "--of-cluster this")
 	}
-	r := openapi.JobRequest{Kind: openapi.JobPromote, Volume: "v", Force: true}
-	job, err := apiclient.NewJobs(second.api).Start(t.Context(), r, "")
-	if err == nil {
-		_, err = jobclient.Follower{API: second.api, Run: second.m.RunJob}.Follow(t.Context(), job.JobID, job)
-	}
-	if !strings.Contains(fmt.Sprint(err), "--of-cluster this") {
-		t.Errorf("a job without a plan has ended with %v", err)
-	}
-	for _, choice := range []string{"--all --force", "v --force", "--all", "v"} {
+	for _, choice := range choices {
 		second.run("volume promote " + choice + " --of-cluster this")
 	}
+	second.run("volume promote v") // the choice has ended the split
 	second.holds("v", "x")
+}
 
+func TestSiteThatGivesWayGetsTheOtherSitesDisk(t *testing.T) {
+	t.Parallel()
+	_, second := splitSites(t)
 	second.run("volume demote v --discard")
+	second.fails("volume promote v --force", "--of-cluster")
 	second.fails("volume promote v", "--force") // it imports the newest backup
 	second.run("volume promote --all --force")
 	second.holds("v", "b")
+}
+
+func TestServedPrimaryEndsASplit(t *testing.T) {
+	t.Parallel()
+	first := newSite(t, nil)
+	second, fresh := newSite(t, first), newSite(t, first)
+	first.create("system", "a", "--together vm")
+	first.create("data", "b", "--together vm")
+	first.run("backup create system")
+	second.restores("backup restore --all --standby", "[{data restored} {system restored}]")
+	second.run("volume promote system --force")
+	second.write("data", "x")
+	first.run("backup create system")
+	second.run("backup create system")
+	second.awaitSplit(true)
+	fresh.restores("backup restore --all", "[{data failed} {system failed}]")
+
+	served := second.open("system", manage.GatewayOptions{})
+	second.ok(served.WriteAt(bytes.Repeat([]byte("y"), 4096), 0))
+	second.fails("volume promote system --force", "--of-cluster this")
+	second.run("volume promote system --force --of-cluster this")
+	second.awaitSplit(false)
+	second.ok(served.WriteAt(bytes.Repeat([]byte("z"), 4096), 0))
+	second.ok(nil, served.Close())
+
+	fresh.restores("backup restore --all", "[{data restored} {system restored}]")
+	fresh.holds("system", "y")
+	fresh.holds("data", "x")
+}
+
+func (s *site) awaitSplit(want bool) {
+	s.t.Helper()
+	await.Until(s.t, fmt.Sprint("the alarm of a split is ", want), func() bool {
+		return (s.alarms(openapi.AlarmVolumeSplit) != "") == want
+	})
+}
+
+func (s *site) backups(line string) []openapi.Backup {
+	s.t.Helper()
+	out, said, status := s.try(line + " -o json")
+	var list openapi.BackupList
+	if err := json.Unmarshal([]byte(out), &list); err != nil || status != 0 {
+		s.t.Fatalf("graven %s: exit status %d, %v: %s", line, status, err, said)
+	}
+	return list.Items
+}
+
+// rebuiltSite restores a guest whose site is lost, and which has standbys. The guest then writes, and is backed up.
+func rebuiltSite(t *testing.T, flags string) (rebuilt, standbys *site, made []openapi.Backup) {
+	t.Helper()
+	lost := newSite(t, nil)
+	rebuilt, standbys = newSite(t, lost), newSite(t, lost)
+	lost.create("system", "abc", "--together vm")
+	lost.create("data", "def", "--together vm")
+	lost.run("backup create system")
+	standbys.run("policy set mirror --every 5s --keep-last 3 --backup offsite")
+	standbys.restores("backup follow mirror --all", "[{data restored} {system restored}]")
+
+	rebuilt.restores("backup restore --all"+flags, "[{data restored} {system restored}]")
+	rebuilt.restores("backup restore --all"+flags, "[{data exists} {system exists}]")
+	rebuilt.write("system", "x")
+	rebuilt.write("data", ".y")
+	return rebuilt, standbys, rebuilt.backups("backup create data")
+}
+
+func TestRebuiltSiteTakesOver(t *testing.T) {
+	t.Parallel()
+	rebuilt, standbys, made := rebuiltSite(t, " --take-over")
+	for _, b := range made {
+		await.Until(t, "the import of "+b.Volume, func() bool { return standbys.followed(b.Volume) == b.Snapshot })
+		var added int64
+		for _, own := range rebuilt.backups("backup ls " + b.Volume) {
+			if own.VolumeID == b.VolumeID {
+				added += own.AddedBytes
+			}
+		}
+		if added != 4096 {
+			t.Errorf("the new backups of %s have added %d bytes, want one block", b.Volume, added)
+		}
+	}
+	if text := rebuilt.alarms(openapi.AlarmVolumeSplit) + standbys.alarms(openapi.AlarmVolumeSplit); text != "" {
+		t.Errorf("the sites have an alarm: %s", text)
+	}
+
+	rebuilt.run("volume demote --all")
+	standbys.run("volume promote --all")
+	standbys.holds("system", "xbc")
+	standbys.holds("data", "dyf")
+}
+
+func TestRebuiltSiteThatDoesNotTakeOverIsASplit(t *testing.T) {
+	t.Parallel()
+	rebuilt, standbys, made := rebuiltSite(t, "")
+	rebuilt.awaitSplit(true)
+	standbys.awaitSplit(true)
+	standbys.fails("volume promote --all --force", rebuilt.clusterID())
+	if standbys.followed("data") == made[0].Snapshot {
+		t.Error("the standby has left its site")
+	}
+
+	standbys.run("volume promote --all --force --of-cluster " + rebuilt.clusterID())
+	standbys.holds("system", "xbc")
+	standbys.holds("data", "dyf")
 }
 
 func TestCopyOfABackupMakesNoBackups(t *testing.T) {
