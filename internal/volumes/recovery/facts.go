@@ -225,7 +225,7 @@ func PlanFrom(ctx context.Context, from Source, r *Request, now time.Time) (*ope
 		if v.Snapshots, err = SnapshotsOf(ctx, from, v.ID); err != nil {
 			return nil, err
 		}
-		target := cmp.Or(r.Target, v.Protection.Target)
+		target := cmp.Or(v.Protection.Target, r.Target)
 		if r.Action != openapi.RecoveryPromote || r.Force || !v.mayHaveRival() || target == "" {
 			continue
 		}

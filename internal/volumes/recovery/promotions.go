@@ -76,14 +76,14 @@ func (p *planner) keepPrimary(d *disk) {
 	for _, b := range v.Protection.Backups {
 		targets = append(targets, b.Target)
 	}
-	switch isAsked := v.mayHaveRival() || !p.choosesMany(); {
+	switch isAsked := !p.choosesMany() || (v.mayHaveRival() && !v.recorded().TookOver); {
 	case why == "" && p.OfCluster == "":
 	case p.OfCluster != ThisCluster:
 		d.fail(split, "it is a primary already, but %s: to keep its disk, add --force --of-cluster this; for the "+
 			"other site's, first run `graven volume demote %s --discard`",
 			cmp.Or(why, "the request names another site"), v.Name)
 		return
-	case p.Force && len(targets) > 0 && (v.Protection.Split != "" || (isAsked && !v.recorded().TookOver)):
+	case p.Force && len(targets) > 0 && (v.Protection.Split != "" || isAsked):
 		d.verdict.Targets = slices.Compact(slices.Sorted(slices.Values(targets)))
 		d.plan(TakesOver, "it keeps its disk, and a backup ends the timelines of the other sites")
 		return
