@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/gravenio/graven/internal/fault"
@@ -179,11 +180,15 @@ func (g Guest) settle(ctx context.Context, f Failover) error {
 	}
 
 	moments := map[string]string{}
+	var refusals []string
 	for i := range plan.Items {
 		v := &plan.Items[i]
 		if moments[v.Volume] = v.Snapshot; v.State == openapi.VerdictFailed && v.Reason != recovery.NoStandby {
-			return fault.Invalidf("volume %s was not promoted: %s", v.Volume, v.Detail)
+			refusals = append(refusals, "volume "+v.Volume+" was not promoted: "+v.Detail)
 		}
+	}
+	if len(refusals) > 0 {
+		return fault.Invalidf("%s", strings.Join(refusals, "; "))
 	}
 	for _, s := range g.standbys() {
 		if err := s.settleAt(ctx, locals[s].named(moments[s.Description.Name]), equals[s]); err != nil {

@@ -32,6 +32,8 @@ func (g Guest) Follow(ctx context.Context) ([]*Backup, error) {
 	}
 	imported, err := follow(ctx, ways)
 	for _, w := range ways {
+		claims := w.runs.manifests().where(func(r *run) bool { return w.isOwn(r) && !r.isDone() })
+		_ = each(ctx, claims, w.drop) // those of a promotion that has died; the next job tries again
 		if err == nil && w.head != nil && w.isOwn(w.backupOf(w.head).run) && !w.head.Final && !w.Record.Discard {
 			err = fault.WithHint(fmt.Errorf("standby %s has written the newest backup itself", w.Description.Name),
 				"repeat `graven volume promote %s`, or `graven volume demote %[1]s`", w.Description.Name)

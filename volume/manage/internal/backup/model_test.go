@@ -556,6 +556,9 @@ func (m *model) heal() {
 	}
 	home := m.sites[at]
 	if m.isCalm { // some site can go on with each guest
+		for _, s := range m.sites {
+			must(s, "a follow", false, func() error { return s.follow("t") })
+		}
 		for range 2 {
 			for _, s := range m.sites {
 				must(s, "a repeated promotion", false, func() error { return s.promote(false, false, "") })
@@ -649,7 +652,7 @@ func TestModelOfSites(t *testing.T) {
 	}
 	for seed := range mutate.Seeds(testseed.New(t), worlds) {
 		if story := playModel(t, seed, counts); story != nil {
-			t.Fatalf("seed %d: %s\n%s", seed, story[len(story)-1], strings.Join(story, "\n"))
+			t.Fatalf("seed %d has violated a promise: %s\n%s", seed, story[len(story)-1], strings.Join(story, "\n"))
 		}
 	}
 	t.Log(counts)

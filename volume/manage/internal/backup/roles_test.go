@@ -325,3 +325,41 @@ func TestStandbysWaitForAWholeMoment(t *testing.T) {
 	w.must(cmp.Or(w.backUpGuest(primaries[0]), errorOf(Guest{standbys[0].site(nil), standbys[1].site(nil)}.Follow(t.Context()))))
 	w.want(standbys[0].disk.equals(whole), "a standby has a moment that its partner lacks")
 }
+
+func TestClaimOfADeadPromotionIsWithdrawn(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	a, b := w.pair()
+	w.must(a.demote(nil))
+	hasClaimed := false
+	_ = b.promote(func(r request) error {
+		if hasClaimed {
+			return errAway
+		}
+		hasClaimed = r.putsManifest()
+		return nil
+	})
+	w.want(a.promote(nil) != nil, "a promotion has passed over a claim")
+	w.must(cmp.Or(b.follow(nil), a.promote(nil)))
+}
+
+func TestStandbyKeepsADeletedBackupThatNobodyHasGivenUp(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	a, b := w.pair()
+	c := a.standby()
+	w.must(cmp.Or(a.write(0).backup(nil), c.follow(nil), w.rm(nil, w.backups()[1]), b.failsOver(""), c.follow(nil)))
+	w.want(c.disk.equals(a.disk) && c.record.Split != "", "the standby has dropped writes, or has no alarm")
+	w.must(cmp.Or(c.discard(), c.follow(nil)))
+	w.want(c.disk.equals(b.disk) && c.record.Split == "", "the standby does not give way")
+}
+
+// A restored etcd can take a primary for a standby.
+func TestStandbyKeepsWritesOfItsOwn(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	a, b := w.pair()
+	own := b.write(1).disk.clone()
+	w.must(a.write(0).backup(nil))
+	w.want(errors.Is(b.follow(nil), ErrSplit) && b.disk.equals(own) && b.record.Split != "", "its writes are overwritten")
+}
