@@ -31,7 +31,7 @@ const (
 
 func actions() []func(*life) {
 	return []func(*life){
-		(*life).slowMember, (*life).loseFile, (*life).rotPiece, (*life).giveAway, (*life).drill, (*life).switchSites,
+		(*life).slowMember, (*life).loseFile, (*life).rotPiece, (*life).giveAway, (*life).split, (*life).switchSites,
 		(*life).deleteClaim, (*life).deleteNewest, (*life).lockBackups, (*life).archive, (*life).wrongKeys,
 		(*life).secondTarget, (*life).rollBack, (*life).resize, (*life).rename, (*life).clone, (*life).move,
 		(*life).upload, (*life).maintain, (*life).configure, (*life).pin, (*life).restore, (*life).deleteSnapshot,

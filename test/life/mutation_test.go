@@ -16,7 +16,7 @@ func TestMutation(t *testing.T) {
 		{"a deletion spares other writers", backup + "writers", "return own, nil", "return found, nil"},
 		{"a restored policy deletes nothing", "volume/manage/backupsite", "policy.RetentionPaused", "false"},
 		{"a group keeps its common moment", "volume/manage/backupsite", "has.Partners[name]", "nil"},
-		{"a standby does not go back", backup + "lineage", `at.Name == ""`, "true"},
+		{"a standby does not go back", backup + "way", "b.TakenAt.After(since)", "true"},
 		{"a standby needs rights", backup + "rights", "if s.mayRead(h) {", "if true {"},
 		{"archived pieces are found", backup + "inspect", `class == "GLACIER"`, "false"},
 		{"a failed deletion is reported", backup + "retention", "&text", "new(text[:0])"},

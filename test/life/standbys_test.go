@@ -87,18 +87,22 @@ func (l *life) giveAway() {
 	l.setOwner(l.standby, l.owner)
 }
 
-// drill promotes another standby, and cleans up.
-func (l *life) drill() {
+// split promotes another standby by mistake. The primary goes on, ends the split, and the user cleans up.
+func (l *life) split() {
 	v := l.newStandby(l.intact(l.main))
-	l.run(openapi.JobRequest{Kind: openapi.JobPromote, Volume: v.id, Force: true})
+	l.run(openapi.JobRequest{Kind: openapi.JobPromote, Volume: v.id, Force: true, AsIs: true})
 	b := l.backUp(v, l.main)
+	l.backUp(l.primary, l.main)
+	l.wantAlarm(openapi.AlarmVolumeSplit, l.primary, true)
+	l.run(openapi.JobRequest{Kind: openapi.JobBackup, Volume: l.primary.id, Target: l.main.name, TakeOver: true})
+	l.wantAlarm(openapi.AlarmVolumeSplit, l.primary, false)
 	if l.standby != nil {
 		l.ok(nil, l.follow(l.main))
 	}
 	l.check()
 	l.run(openapi.JobRequest{Kind: openapi.JobDeleteBackup, Volume: v.name, All: true, Target: l.main.name})
 	l.check(b)
-	l.want(len(backupsOf(v, l.main)) == 0, "the drill's backups stay")
+	l.want(len(backupsOf(v, l.main)) == 0, "the other site's backups stay")
 	l.delete(v)
 }
 

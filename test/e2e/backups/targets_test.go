@@ -174,6 +174,7 @@ func TestTwoSites(t *testing.T) {
 	b.awaitFollowed(newest)
 	b.wantSnapshot("v1@"+kept.Snapshot, lost)
 	b.wantSnapshot("v1@"+newest.Snapshot, disk)
+	a.must("backup create v1") // only a backup looks at the target
 	a.awaitAlarm(openapi.AlarmVolumeSplit, false)
 	b.awaitAlarm(openapi.AlarmVolumeSplit, false)
 }

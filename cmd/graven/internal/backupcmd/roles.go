@@ -18,7 +18,10 @@ import (
 	"github.com/gravenio/graven/openapi"
 )
 
-const thePolicysTarget = "that of the volume's policy"
+const (
+	thePolicysTarget = "that of the volume's policy"
+	stopsService     = "if the gateway is a service, `systemctl stop graven-volume@%s` stops it"
+)
 
 // NewDemote returns the command `graven volume demote`.
 func NewDemote(a *ui.App) *cobra.Command {
@@ -188,7 +191,7 @@ func (r *changeOfRoles) change(ctx context.Context, guest []*item) error {
 	}
 	made, err := c.job(apiclient.Optional(ctx, "as_is"), request)
 	if r.made = append(r.made, made...); openapi.IsProblem(err, openapi.ProblemLogInUse) {
-		err = fault.WithHint(err, "if the gateway is a service, `systemctl stop graven-volume@%s` stops it", standbys[0])
+		err = fault.WithHint(err, stopsService, standbys[0])
 	}
 	return err
 }
@@ -278,8 +281,12 @@ func (r *changeOfRoles) outcome() error {
 		return fault.WithHint(fmt.Errorf("a guest would find the wrong disk as %s", words.List(left)),
 			"rename the volumes, and repeat the command")
 	}
-	return fault.WithHint(fmt.Errorf("the role of %s was not changed", words.List(left)),
-		"remove the causes, and repeat the command")
+	hint := "remove the causes, and repeat the command"
+	isServed := func(it *item) bool { return strings.HasPrefix(it.Detail, "it is in use") }
+	if i := slices.IndexFunc(r.planned.items, isServed); i >= 0 {
+		hint += "; " + fmt.Sprintf(stopsService, r.planned.items[i].Volume)
+	}
+	return fault.WithHint(fmt.Errorf("the role of %s was not changed", words.List(left)), "%s", hint)
 }
 
 func (r *changeOfRoles) show() error {
