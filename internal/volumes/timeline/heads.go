@@ -61,7 +61,7 @@ func (s Series) isOver(top *openapi.Backup) bool {
 		line := [2]string{b.VolumeID, b.Followed}
 		switch {
 		case b.VolumeID == top.VolumeID, b.Followed == "":
-		case b.Followed == top.Identity && (top.Final || b.TookOver):
+		case b.Followed == top.Identity && (b.TookOver || (top.Final && (b.HandedOver || b.Moment == ""))):
 			return true
 		case b.Number < top.Number:
 			hasBegun[line] = true

@@ -47,8 +47,10 @@ type modelSite struct {
 	skew      time.Duration
 	volumes   []*modelVolume
 	isOffline bool
-	job       *modelJob
-	etcd      map[*modelVolume]openapi.Protection // a backup of the records
+	// stopsAfter is the number of disks after which the next backup of a guest fails, or 0.
+	stopsAfter int
+	job        *modelJob
+	etcd       map[*modelVolume]openapi.Protection // a backup of the records
 }
 
 // modelVolume has no data. The size of its disk says what it holds, so that a world takes milliseconds.
@@ -311,7 +313,12 @@ func (s *modelSite) backUp(group []*modelVolume, target string, takesOver bool) 
 		_, _ = v.fakeVolume.Take(ctx, name)
 	}
 	s.m.took(group)
+	stopsAfter := s.stopsAfter
+	s.stopsAfter = 0
 	for i, one := range s.guest(group, target) {
+		if i > 0 && i == stopsAfter {
+			return errKilled
+		}
 		id, err := group[i].snapshots.named(name).ID.String(), error(nil)
 		if takesOver {
 			s.m.chooses(one.series())
@@ -349,7 +356,7 @@ func (s *modelSite) restore(r recovery.Request) error {
 			if one := s.guest([]*modelVolume{v}, "t")[0]; r.Standby {
 				err = one.Join(ctx, found[0])
 			} else {
-				s.m.restores(asked, v, verdict)
+				s.m.restores(asked, v, verdict, r.TakeOver)
 				err = one.Continue(ctx, found[0], verdict.EndsUntil)
 			}
 			if v.isLocked = false; v.record.Series == "" {
@@ -455,7 +462,13 @@ func (s *modelSite) command() {
 	switch n, is := m.IntN(16), m.IntN(3) == 0; {
 	case n < 4:
 		s.start("a backup to "+target, func() error {
-			return s.eachGroup(false, func(group []*modelVolume) error { return s.backUp(group, target, false) })
+			return s.eachGroup(false, func(group []*modelVolume) error {
+				for _, v := range slices.DeleteFunc(slices.Clone(group), func(v *modelVolume) bool { return !v.isServable() }) {
+					m.write(v)
+				}
+				s.stopsAfter = m.IntN(6)
+				return s.backUp(group, target, false)
+			})
 		})
 	case n < 7:
 		s.start("a follow of "+target, func() error { return s.follow(target) })
@@ -550,7 +563,7 @@ func (m *model) heal() {
 	at := 0
 	for i, s := range m.sites {
 		s.kill()
-		if s.isOffline = false; len(s.where((*modelVolume).isServable)) > len(m.sites[at].where((*modelVolume).isServable)) {
+		if s.isOffline, s.stopsAfter = false, 0; len(s.where((*modelVolume).isServable)) > len(m.sites[at].where((*modelVolume).isServable)) {
 			at = i
 		}
 	}

@@ -139,6 +139,9 @@ func (s *Site) Continue(ctx context.Context, b *Backup, endsUntil int64) error {
 	if r.Series, r.Primary.TookOver = &b.series, endsUntil > 0; err != nil {
 		return err
 	}
+	if endsUntil == 0 { // a final backup hands nothing over to a rehearsal
+		r.Primary.Snapshot = ""
+	}
 	if err := s.report(ctx, r); err != nil || endsUntil == 0 {
 		return err
 	}

@@ -34,6 +34,8 @@ type truth struct {
 	forgot   map[string]bool
 	commands map[*modelSite]*command
 	hasRun   map[*modelSite]bool
+	// rehearsals has the series of the volumes that were restored beside their origins, until a user decides.
+	rehearsals map[*modelVolume]string
 
 	fault   string
 	faultAt int
@@ -59,7 +61,7 @@ func newTruth(m *model, counts map[string]int) *truth {
 		saved: map[string]savedBackup{}, moments: map[string][]string{}, excused: map[content]bool{},
 		discarded: map[content]bool{}, began: map[content]bool{}, handedOver: map[content]int{},
 		sawSplit: map[*modelVolume]bool{}, forgot: map[string]bool{}, commands: map[*modelSite]*command{}, counts: counts,
-		hasRun: map[*modelSite]bool{},
+		hasRun: map[*modelSite]bool{}, rehearsals: map[*modelVolume]string{},
 	}
 }
 
@@ -91,7 +93,12 @@ func (t *truth) write(v *modelVolume) {
 
 func (t *truth) runs(v *modelVolume) {
 	for _, o := range v.site.volumes {
-		t.ranWith[[2]content{v.holds(), o.holds()}], t.ranWith[[2]content{o.holds(), v.holds()}] = true, true
+		for c := o.holds(); c != 0; c = t.parents[c] { // any past of another guest's disk will do
+			t.ranWith[[2]content{v.holds(), c}], t.ranWith[[2]content{c, v.holds()}] = true, true
+			if o.record.Together == v.record.Together {
+				break
+			}
+		}
 	}
 }
 
@@ -109,9 +116,24 @@ func (t *truth) saves(marker string) {
 	parts := strings.Split(marker, "/")
 	r, _ := parseRun(parts[1], parts[2])
 	t.saved[r.object()] = savedBackup{r.series, r.identity, t.of(r.identity)}
+	if c := t.of(r.identity); t.writers[c].id != r.volumeID { // an interrupted promotion has begun with it, too
+		t.began[c] = true
+		delete(t.discarded, c)
+	}
 }
 
-func (t *truth) removed(b *Backup) { delete(t.saved, b.object()) }
+func (t *truth) removed(b *Backup) {
+	delete(t.saved, b.object())
+	t.decides(b.series)
+}
+
+// decides notes that a user may have ended a split.
+func (t *truth) decides(series string) {
+	maps.DeleteFunc(t.rehearsals, func(_ *modelVolume, of string) bool { return of == series })
+	for v := range t.sawSplit {
+		t.sawSplit[v] = t.sawSplit[v] && v.series() != series
+	}
+}
 
 // counting returns what the whole backups of a series hold, unless the user has given that up or deleted it.
 func (t *truth) counting(saved map[string]savedBackup, series string) (all []content) {
@@ -130,7 +152,7 @@ func (t *truth) counting(saved map[string]savedBackup, series string) (all []con
 }
 
 func (t *truth) failedToReach(s *modelSite) {
-	if c := t.commands[s]; c != nil && !c.isBlind {
+	if c := t.commands[s]; c != nil {
 		c.isBlind = true
 	}
 }
@@ -156,27 +178,23 @@ func (t *truth) chooses(series string) {
 			t.excused[content(c)] = true
 		}
 	}
-	for v := range t.sawSplit {
-		t.sawSplit[v] = t.sawSplit[v] && v.series() != series
-	}
+	t.decides(series)
 }
 
 func (t *truth) givesUp(volumes []*modelVolume) {
 	for _, v := range volumes {
-		for c := content(cmpDisk(v).size / cellSize); c != 0; c = t.parents[c] {
+		for c := content(wholeDisk(v).size / cellSize); c != 0; c = t.parents[c] {
 			t.excused[c] = true
 		}
 		for c, writer := range t.writers {
 			t.excused[content(c)] = t.excused[content(c)] || writer == v
 		}
-		for o := range t.sawSplit {
-			t.sawSplit[o] = t.sawSplit[o] && o.series() != v.series()
-		}
+		t.decides(v.series())
 	}
 }
 
-// cmpDisk returns a volume's disk without an unfinished import.
-func cmpDisk(v *modelVolume) *disk {
+// wholeDisk returns a volume's disk without an unfinished import.
+func wholeDisk(v *modelVolume) *disk {
 	if v.marked != nil {
 		return v.marked
 	}
@@ -188,7 +206,7 @@ func (t *truth) gaveUp(v *modelVolume) {
 	isTaken := func(c content) bool {
 		return slices.ContainsFunc(slices.Collect(maps.Keys(t.began)), func(o content) bool { return t.leadsTo(c, o) })
 	}
-	for c := v.holds(); t.writers[c] == v && !isTaken(c) && t.handedOver[c] >= 0; c = t.parents[c] {
+	for c := v.holds(); t.writers[c] == v && !isTaken(c); c = t.parents[c] {
 		t.discarded[c] = true
 	}
 }
@@ -198,6 +216,8 @@ func (t *truth) imported(v *modelVolume, had content) {
 	c := t.commands[v.site]
 	t.expect((c != nil && c.isChosen) || t.excused[had] || had == 0 || t.leadsTo(had, v.holds()),
 		"an import of %d drops the write %d, which nobody has given up", v.holds(), had)
+	isUnasked := (c == nil || !c.isChosen) && had != 0 && t.writers[had] != t.writers[v.holds()]
+	t.expect(!isUnasked || t.rehearsals[t.writers[v.holds()]] == "", "a standby follows a rehearsal")
 	t.counts["imports"]++
 }
 
@@ -208,8 +228,8 @@ func (t *truth) looking(s *modelSite, group []*modelVolume, target string) (afte
 		for _, v := range group {
 			all := t.counting(c.saved, v.series())
 			isSplit := slices.ContainsFunc(all, func(one content) bool { return !t.leadsTo(one, slices.Max(all)) })
-			if target == "t" {
-				t.sawSplit[v] = isSplit && !c.isBlind && !s.job.isKilled && v.record.Split != "" || (isSplit && len(group) == 1 && !c.isBlind && !s.job.isKilled)
+			if target == "t" && !c.isBlind && !s.job.isKilled && (v.record.Split != "" || len(group) == 1) {
+				t.sawSplit[v] = isSplit
 			}
 		}
 	}
@@ -262,11 +282,14 @@ func (t *truth) changedRole(v *modelVolume) {
 	t.judge(c, v, v.series(), holds)
 }
 
-func (t *truth) restores(c *command, v *modelVolume, verdict openapi.Verdict) {
+func (t *truth) restores(c *command, v *modelVolume, verdict openapi.Verdict, takesOver bool) {
 	t.m.say("%s restores %d to %s; ends until %d", v.site.cluster, v.holds(), v.name, verdict.EndsUntil)
 	t.counts["restores"]++
 	hasMate := len(v.site.volumes) > 1 // an earlier run has chosen the moment
 	t.judge(&command{saved: c.saved, discarded: c.discarded, isChosen: c.isChosen || hasMate}, v, verdict.Series, v.holds())
+	if !takesOver && !c.isChosen && verdict.Backup.ClusterID != v.site.cluster {
+		t.rehearsals[v] = verdict.Series
+	}
 	if verdict.EndsUntil > 0 && (c.isChosen || hasMate) {
 		t.chooses(verdict.Series)
 	}
@@ -276,6 +299,8 @@ func (t *truth) restores(c *command, v *modelVolume, verdict openapi.Verdict) {
 func (t *truth) judge(c *command, v *modelVolume, series string, holds content) {
 	if !c.isChosen {
 		t.expect(!c.isBlind || !c.sawSplit[v] || !t.sawSplit[v], "a site ignores a split that it has seen")
+		t.expect(v.record.Standby || c.isBlind || t.rehearsals[t.writers[holds]] == "" || t.writers[holds] == v ||
+			v.record.Series != "", "a restore gets a rehearsal's writes")
 		t.expect(c.isBlind || !c.discarded[holds] || !t.discarded[holds], "the guest has the discarded write %d", holds)
 		for _, other := range t.counting(c.saved, series) {
 			t.expect(c.isBlind || t.leadsTo(other, holds), "%s has %d, and lacks the backup of %d", v.name, holds, other)
@@ -290,7 +315,6 @@ func (t *truth) judge(c *command, v *modelVolume, series string, holds content) 
 		delete(t.discarded, past)
 	}
 	t.began[holds], t.sawSplit[v] = true, false
-	t.excused[holds] = t.excused[holds] && len(t.saved) > 0
 }
 
 func (t *truth) wantFit(guest []*modelVolume) {

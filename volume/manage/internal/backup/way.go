@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -105,7 +106,7 @@ func (w *way) choose() {
 	case w.isSure:
 	case len(heads) > 1, len(heads) == 0 && isHome && isGivenUp && w.number > 0 && len(w.Series) > 0:
 		w.doubt = w.DescribeSplit()
-	case w.head != nil && isHome && !w.Record.Discard && w.recorded().Target == w.Name:
+	case w.head != nil && isHome && !w.Record.Discard && cmp.Or(w.recorded().Target, w.Name) == w.Name:
 		w.doubt = "it has writes that the site which goes on may lack (" + timeline.Describe(heads) + ")"
 	}
 }
