@@ -84,8 +84,9 @@ func Table() []Package {
 		// `graven target` and `backup`, and `graven volume demote` and `promote`.
 		{Path: "cmd/graven/internal/backupcmd", Imports: []string{
 			"apiclient", "cmd/graven/internal/jobcmd", "cmd/graven/internal/ui", "internal/apicall", "internal/fault",
-			"internal/files/smallfile", "internal/files/textfile", "internal/volumes/recovery",
-			"internal/volumes/schedule", "internal/volumes/spec", "openapi", "volume/manage", "volume/manage/jobclient",
+			"internal/files/smallfile", "internal/files/textfile", "internal/volumes/imported",
+			"internal/volumes/recovery", "internal/volumes/schedule", "internal/volumes/spec", "openapi",
+			"volume/manage", "volume/manage/jobclient",
 		}},
 		// `graven job`, and how other commands create and follow jobs.
 		{Path: "cmd/graven/internal/jobcmd", Imports: []string{
@@ -236,9 +237,9 @@ func Table() []Package {
 		{Path: "volume/manage/internal/backup", Imports: []string{
 			"internal/auth/identity", "internal/fault", "internal/files/atomicfile", "internal/volumes/damagetext",
 			"internal/volumes/description", "internal/volumes/imported", "internal/volumes/recovery",
-			"internal/volumes/schedule", "internal/volumes/targetfile", "openapi", "volume/format",
-			"volume/internal/feedback", "volume/manage/internal/image", "volume/manage/internal/rbddiff",
-			"volume/objects",
+			"internal/volumes/schedule", "internal/volumes/targetfile", "internal/volumes/timeline", "openapi",
+			"volume/format", "volume/internal/feedback", "volume/manage/internal/image",
+			"volume/manage/internal/rbddiff", "volume/objects",
 		}},
 		// Copies disks from and to raw images, exports, and the formats of qemu-img.
 		{Path: "volume/manage/internal/image", Imports: []string{
@@ -466,7 +467,10 @@ func Table() []Package {
 			"store/internal/protection", "store/internal/publications", "store/internal/records",
 			"store/internal/refuse", "store/internal/restores", "store/internal/rollback", "store/internal/schema",
 			"store/internal/txn", "store/internal/view", "store/placement",
-		}, Tests: []string{"internal/volumes/headroom", "internal/volumes/imported", "store/internal/scatter"}},
+		}, Tests: []string{
+			"internal/volumes/headroom", "internal/volumes/imported", "internal/volumes/jobkind",
+			"store/internal/scatter",
+		}},
 		// Policies for snapshots and backups, the jobs that they create, and standbys.
 		{Path: "store/internal/protection", Imports: []string{
 			"internal/auth/identity", "internal/volumes/claim", "internal/volumes/damagetext",
@@ -544,8 +548,10 @@ func Table() []Package {
 		// Which moment each volume gets in a restore or a promotion.
 		{Path: "internal/volumes/recovery", Imports: []string{
 			"internal/apicall", "internal/auth/identity", "internal/volumes/hostlist", "internal/volumes/imported",
-			"internal/volumes/jobkind", "internal/volumes/schedule", "openapi",
+			"internal/volumes/jobkind", "internal/volumes/schedule", "internal/volumes/timeline", "openapi",
 		}},
+		// Which site's backups go on, and which backups of a guest's disks fit together.
+		{Path: "internal/volumes/timeline", Imports: []string{"openapi"}},
 		// Checks and decodes the API's answers.
 		{Path: "internal/apicall", Imports: []string{
 			"internal/fault", "internal/volumes/jobkind", "internal/volumes/roster", "openapi",

@@ -156,7 +156,8 @@ func (p *planner) addMissingStandbys() {
 		}
 		for _, series := range where(d.volume.recordedMates(), func(s string) bool { return p.bySeries[s] == nil }) {
 			o := p.add(series, "", nil)
-			if p.skipUnwanted(o, true); o.isOpen() && len(p.jobsOf[series]) > 0 {
+			p.skipUnwanted(o, true)
+			if o.isOpen() && len(p.jobsOf[series]) > 0 {
 				o.fail(unfinished, stillImported)
 			} else if o.isOpen() {
 				o.fail(NoStandby, "it belongs to the guest of %s, and has no standby: `graven backup restore %s --to "+

@@ -51,8 +51,10 @@ func Check(r *Request) error {
 		{!promotes && r.Force, "force", "is only for a promotion"},
 		{r.Action != openapi.RecoveryDemote && r.Discard, "discard", "is only for a demotion"},
 		{follows && r.Apart, "apart", "is not for the action follow"},
-		{!restores && !r.Force && !drills && r.MaxStepBackSeconds != 0, "max_step_back_seconds",
-			"is only for a restore, a forced promotion or a drill"},
+		{
+			!restores && !r.Force && !drills && r.MaxStepBackSeconds != 0, "max_step_back_seconds",
+			"is only for a restore, a forced promotion or a drill",
+		},
 		{follows && len(r.Except) > 0, "except", "is not for the action follow, which the cluster continues"},
 		{r.InPlace && r.Standby, "standby", "excludes in_place"},
 		{r.SkipDamage && r.Standby, "skip_damage", "is not for a standby, whose disk must equal a backup"},

@@ -33,7 +33,8 @@ func (p *planner) planRestore() error {
 	}
 
 	for _, d := range where(p.open(), func(d *disk) bool { return len(d.backups) > 0 }) {
-		if p.skipUnwanted(d, p.isChosen(d)); d.isOpen() {
+		p.skipUnwanted(d, p.isChosen(d))
+		if d.isOpen() {
 			p.skipClosed(d)
 		}
 	}

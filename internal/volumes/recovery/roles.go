@@ -176,7 +176,8 @@ func (p *planner) planDemotions() {
 			d.fail(noTarget, "its policies name %d targets: name the one that the other site follows with --target",
 				count)
 		default:
-			if p.refuseBusy(d); count == 1 && p.Target != "" && p.Target != target {
+			p.refuseBusy(d)
+			if count == 1 && p.Target != "" && p.Target != target {
 				d.warn("its policy has the target %s, so its promotion needs --target %s, too", target, p.Target)
 			}
 		}

@@ -96,7 +96,8 @@ func (p *planner) planEndOfDrill() {
 			continue
 		}
 		d.name, d.volume, d.verdict.From = clone.Name, clone, d.name
-		if p.refuseBusy(d); d.isOpen() {
+		p.refuseBusy(d)
+		if d.isOpen() {
 			d.plan(closed, "it is deleted")
 		}
 	}

@@ -4,7 +4,7 @@
 //	series    all backups of one disk, at all sites
 //	writer    a volume that has written backups of a series; each site has its own
 //	timeline  a writer's backups from one promotion or restore on; its fork is the backup from which it has begun
-//	end       a record that a writer's backups up to a number are over: another site has taken over, or they are given up
+//	end       a record that a writer's backups up to a number are over, by a takeover or a discard
 //	head      a writer's newest backup, unless an end covers it
 //	split     a series with several heads, or with none
 //	moment    one snapshot of all disks of a guest

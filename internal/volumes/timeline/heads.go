@@ -115,7 +115,8 @@ func (s Series) Followed(writer, identity string) *openapi.Backup {
 // OfCluster returns the newest backup of a cluster whose ID begins with a text, or nil. A head comes first.
 func (s Series) OfCluster(prefix string) *openapi.Backup {
 	all := slices.Concat(s.Heads(), s.Tops())
-	if i := slices.IndexFunc(all, func(b *openapi.Backup) bool { return strings.HasPrefix(b.ClusterID, prefix) }); i >= 0 {
+	isIt := func(b *openapi.Backup) bool { return strings.HasPrefix(b.ClusterID, prefix) }
+	if i := slices.IndexFunc(all, isIt); i >= 0 {
 		return all[i]
 	}
 	return nil

@@ -96,7 +96,8 @@ func (s *Site) ReportState(ctx context.Context) error {
 	}
 	var r openapi.ReportProtectionRequest
 	switch newest := s.newestBackup(runs); {
-	case s.Record.Standby && (newest == nil || local.position(local.find(newest.identity)) < local.position(local.anchor())):
+	case s.Record.Standby &&
+		(newest == nil || local.position(local.find(newest.identity)) < local.position(local.anchor())):
 	case newest == nil:
 		r.Snapshot, r.RetentionError = new(""), new("")
 	default:

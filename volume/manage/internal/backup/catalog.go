@@ -48,7 +48,8 @@ func Listed(backups []*Backup) []openapi.Backup {
 		*one = b.Public()
 		one.Frozen, one.ClusterID = imported.IsFrozen(b.SnapshotID), b.Cluster
 		one.Identity, one.Origin, one.Followed, one.Number = b.identity, b.Origin, b.Followed, b.number
-		one.Moment, one.TookOver, one.SourceID = b.Moment, b.TookOver, cmp.Or(b.Source, &openapi.StandbySource{}).VolumeID
+		one.Moment, one.TookOver, one.SourceID = b.Moment, b.TookOver, cmp.Or(b.Source,
+			&openapi.StandbySource{}).VolumeID
 		if one.Ended, one.DiscardNumber = b.ended, b.discardNumber; b.Discarded {
 			one.Ended, one.DiscardNumber = true, cmp.Or(b.discardNumber, b.number)
 		}

@@ -161,7 +161,8 @@ func (d *demotion) finish(ctx context.Context, g Guest, name string, discard boo
 func (d *demotion) takeOnce(ctx context.Context, name string) (Snapshot, error) {
 	if former := d.local.named(name); former.Name != "" {
 		equal, err := d.Volume.Equal(ctx, history{former})
-		if err != nil || (len(equal) > 0 && former == d.local.anchor() && !slices.ContainsFunc(d.runs, history{former}.has)) {
+		if err != nil ||
+			(len(equal) > 0 && former == d.local.anchor() && !slices.ContainsFunc(d.runs, history{former}.has)) {
 			return former, err
 		}
 		name = switchName(timeline.Demoted)
@@ -176,7 +177,8 @@ func (g Guest) writerOfSwitch(s *Site, of Snapshot, name string) *writer {
 	for _, o := range g {
 		isHere[o.series()] = o != s
 	}
-	for _, series := range slices.Concat(slices.Collect(maps.Keys(isHere)), slices.Collect(maps.Values(s.Record.Guest))) {
+	for _, series := range slices.Concat(slices.Collect(maps.Keys(isHere)),
+		slices.Collect(maps.Values(s.Record.Guest))) {
 		if series == s.series() {
 			continue
 		}

@@ -85,7 +85,8 @@ func (s *Site) look(ctx context.Context, runs listing, since int64) (*sight, err
 		h := &v.backupOf(top).header
 		isParted := hasLeft(&s.Description, h.Volume.Owner, h.Source) ||
 			hasLeft(&h.Volume, s.Description.Owner, s.Record.Source)
-		if isParted && (!s.Record.Standby || top.VolumeID != s.formerPrimary()) { // a standby says that it lacks the right
+		// A standby says that it lacks the right.
+		if isParted && (!s.Record.Standby || top.VolumeID != s.formerPrimary()) {
 			return s.look(ctx, runs.where(func(r *run) bool { return r.volumeID != top.VolumeID }), since)
 		}
 	}

@@ -50,7 +50,8 @@ func (g Guest) findWays(ctx context.Context, cluster string) (ways []*way, _ err
 			return nil, err
 		}
 		if err := s.renewAlarms(ctx, w.runs); err != nil { // the import matters more, and the next one tries again
-			s.Feedback.Notef("the alarms about the backups of standby %s may be out of date: %v", s.Description.Name, err)
+			s.Feedback.Notef("the alarms about the backups of standby %s may be out of date: %v", s.Description.Name,
+				err)
 		}
 		ways = append(ways, w)
 	}
@@ -130,7 +131,8 @@ func (s *Site) equalShared(ctx context.Context, local history) (history, error) 
 // take imports what differs from a backup that equals the disk, or all data if there is no such backup.
 func (w *way) take(ctx context.Context) error {
 	to, err := w.manifest(ctx, w.to.run)
-	if w.markManifest(ctx, w.to.run, err); err != nil {
+	w.markManifest(ctx, w.to.run, err)
+	if err != nil {
 		return err
 	}
 	if w.local.anchor().identity() != to.identity || !w.equal.has(to.run) { // else an earlier owner has imported it

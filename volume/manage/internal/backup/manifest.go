@@ -202,7 +202,7 @@ func (t *Target) manifest(ctx context.Context, r *run) (*manifest, error) {
 
 // header returns zero with an error.
 func (t *Target) header(ctx context.Context, r *run) (header, error) {
-	known, _ := t.headers.Load(r.object())
+	known, _ := t.cache.headers.Load(r.object())
 	if h, ok := known.(*header); ok {
 		return *h, nil
 	}
@@ -214,7 +214,7 @@ func (t *Target) header(ctx context.Context, r *run) (header, error) {
 	if err != nil {
 		return header{}, err
 	}
-	t.headers.Store(r.object(), &m.header)
+	t.cache.headers.Store(r.object(), &m.header)
 	return m.header, nil
 }
 

@@ -10,7 +10,6 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -211,7 +210,8 @@ func (s *modelSite) guest(volumes []*modelVolume, target string) (g Guest) {
 		has := &one.Record
 		has.ClusterID, has.Guest, has.Members = s.cluster, map[string]string{}, &[]string{}
 		for _, o := range s.group(v) {
-			isLeftBehind := o.record.Standby && !v.record.Standby && o.record.Primary != nil && o.record.Primary.Name != ""
+			isLeftBehind := o.record.Standby && !v.record.Standby && o.record.Primary != nil &&
+				o.record.Primary.Name != ""
 			if o != v && !isLeftBehind {
 				has.Guest[o.id], *has.Members = o.series(), append(*has.Members, o.series())
 			}
@@ -236,6 +236,7 @@ func (s *modelSite) named(name string) *modelVolume {
 
 func (s *modelSite) newVolume(name, together string) *modelVolume {
 	v := &modelVolume{fakeVolume: s.m.emptyVolume(), site: s}
+	v.paused = true // the user deletes backups in place of the policies
 	var id uuid.UUID
 	for i := range id {
 		id[i] = byte(s.m.IntN(256))
@@ -463,7 +464,8 @@ func (s *modelSite) command() {
 	case n < 4:
 		s.start("a backup to "+target, func() error {
 			return s.eachGroup(false, func(group []*modelVolume) error {
-				for _, v := range slices.DeleteFunc(slices.Clone(group), func(v *modelVolume) bool { return !v.isServable() }) {
+				for _, v := range slices.DeleteFunc(slices.Clone(group),
+					func(v *modelVolume) bool { return !v.isServable() }) {
 					m.write(v)
 				}
 				s.stopsAfter = m.IntN(6)
@@ -482,7 +484,8 @@ func (s *modelSite) command() {
 	case n < 13 || (n < 15 && !isWild):
 		s.start("a promotion", func() error { return s.promote(false, false, "") })
 	case n < 15:
-		s.start(fmt.Sprint("a failover; as is: ", is, "; of ", cluster), func() error { return s.promote(true, is, cluster) })
+		s.start(fmt.Sprint("a failover; as is: ", is, "; of ", cluster),
+			func() error { return s.promote(true, is, cluster) })
 	default:
 		s.start("plans", s.inspect)
 	}
@@ -563,7 +566,8 @@ func (m *model) heal() {
 	at := 0
 	for i, s := range m.sites {
 		s.kill()
-		if s.isOffline, s.stopsAfter = false, 0; len(s.where((*modelVolume).isServable)) > len(m.sites[at].where((*modelVolume).isServable)) {
+		s.isOffline, s.stopsAfter = false, 0
+		if len(s.where((*modelVolume).isServable)) > len(m.sites[at].where((*modelVolume).isServable)) {
 			at = i
 		}
 	}
@@ -630,7 +634,7 @@ func (m *model) heal() {
 // playModel returns the fault that it has found, after the story up to there, or nil.
 func playModel(t *testing.T, seed uint64, counts map[string]int) (story []string) {
 	m := &model{world: newWorld(t), vault: newWorld(t), Rand: rand.New(rand.NewPCG(seed, 0)), isCalm: seed%3 == 0}
-	m.truth, m.headers, m.vault.headers = newTruth(m, counts), new(sync.Map), new(sync.Map)
+	m.truth, m.cache, m.vault.cache = newTruth(m, counts), &cache{}, &cache{}
 	for i := range m.sites {
 		m.sites[i] = m.newSite()
 	}

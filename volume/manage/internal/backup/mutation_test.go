@@ -61,16 +61,18 @@ func mutations() ([]mutate.Mutation, map[string]string) {
 		never("a group waits for a slow member", "GroupKeeps", "retention.go", "w.local.has(r)"),
 		rule("a request outlasts an outage", "RequestsOutlast", "requests.go", ">= t.Outlast", ">= 0"),
 		rule("a standby does not go back", "StandbyOnlyMoves", "way.go", "b.Number >= w.number", "true"),
-		rule("a deletion spares other writers", "DeletionTellsTheWriters", "writers.go", "return own, nil", "return found, nil"),
+		rule("a deletion spares other writers", "DeletionTellsTheWriters", "writers.go", "return own, nil",
+			"return found, nil"),
 		rule("a standby needs rights", "StandbyNeeds", "rights.go", "if s.mayRead(h) {", "if true {"),
 		rule("only a list that goes on is continued", "ListsThatHaveParted", "restore.go",
 			"slices.Equal(has, wants[:len(has)])", "true"),
 		rule("a repeated demotion keeps its snapshot", "SwitchesWithKills", "demote.go", "case isStored:",
-			"case isStored && false:", "case isRecorded:", "case isRecorded && false:", "case !d.wasPrimary && !isOutdated:",
-			"case false:"),
+			"case isStored && false:", "case isRecorded:", "case isRecorded && false:",
+			"case !d.wasPrimary && !isOutdated:", "case false:"),
 		never("a promotion has followed the final backup", "PromotionWhileTheOtherSiteReturns", "promote.go",
 			"head.identity != local.anchor().identity()"),
-		rule("a final backup promotes one volume", "NoPromotionAfterADeletion", "ends.go", "r.has(endSuffix) ||", "false &&"),
+		rule("a final backup promotes one volume", "NoPromotionAfterADeletion", "ends.go", "r.has(endSuffix) ||",
+			"false &&"),
 		rule("an idle primary writes a final backup", "DemotionOfAnIdlePrimary", "demote.go",
 			"(isHead && !d.switchesElsewhere()) || d.wasPrimary || has.TookOver", "false"),
 		rule("no final backup after the handover", "NoFinalBackupAfter", "demote.go",
@@ -114,7 +116,8 @@ func TestMutation(t *testing.T) {
 
 // TestMutationOfSites expects the model to notice the lack of each rule of timelines.
 func TestMutationOfSites(t *testing.T) {
-	const own, timelines, plans = "volume/manage/internal/backup/", "internal/volumes/timeline/", "internal/volumes/recovery/"
+	const own = "volume/manage/internal/backup/"
+	const timelines, plans = "internal/volumes/timeline/", "internal/volumes/recovery/"
 	rule := func(name, file string, pairs ...string) mutate.Mutation {
 		m := mutate.Mutation{Rule: name}
 		for p := range slices.Chunk(pairs, 2) {
@@ -123,23 +126,29 @@ func TestMutationOfSites(t *testing.T) {
 		return m
 	}
 	mutate.Worlds{Test: "TestModelOfSites", Most: 3000}.Notice(t, "../../../..", []mutate.Mutation{
-		rule("a moment is whole", timelines+"moments.go", "i < 0 || !d.isWhole(theirs[i], isSeen)", "i < 0 && theirs == nil"),
-		rule("a moment has one snapshot", own+"run.go", "timeline.Named(w.Record.ClusterID, w.of.Name)", "w.Record.ClusterID"),
+		rule("a moment is whole", timelines+"moments.go", "i < 0 || !d.isWhole(theirs[i], isSeen)",
+			"i < 0 && theirs == nil"),
+		rule("a moment has one snapshot", own+"run.go", "timeline.Named(w.Record.ClusterID, w.of.Name)",
+			"w.Record.ClusterID"),
 		rule("a demotion first locks gateways out", own+"demote.go", "if r.Standby != nil {", "if false {",
 			"{Discard: &discard, Primary: own}", "{Standby: new(true), Discard: &discard, Primary: own}"),
 		rule("a promotion needs a final backup", own+"promote.go", "case !head.Final:", "case false:"),
 		rule("a promotion ends its parent", own+"ends.go", "if isOwnFinal || (", "if isOwnFinal || (false && "),
 		rule("an end covers no later backup", own+"ends.go", "r.ended = isEnded[r.volumeID] ||",
-			"r.ended = slices.ContainsFunc(l, func(o *run) bool { return o.volumeID == r.volumeID && o.has(endSuffix) }) ||"),
-		rule("only the user chooses among heads", timelines+"heads.go", "{ return slices.DeleteFunc(s.Tops(), s.isOver) }",
+			"r.ended = slices.ContainsFunc(l, func(o *run) bool {\n"+
+				"return o.volumeID == r.volumeID && o.has(endSuffix) }) ||"),
+		rule("only the user chooses among heads", timelines+"heads.go",
+			"{ return slices.DeleteFunc(s.Tops(), s.isOver) }",
 			"{ all := slices.DeleteFunc(s.Tops(), s.isOver); return all[:min(1, len(all))] }"),
 		rule("a failover remembers a split", plans+"promotions.go", `p.OfCluster == "" && has.Split != ""`, "false"),
 		rule("a failover tries the target", own+"failover.go", "if len(g.standbys()) < len(g) {", "if true {"),
-		rule("a failover ends only what it has seen", own+"ends.go", "(isOfSource && fork.Target == w.Name && r.number <= fork.Number)",
+		rule("a failover ends only what it has seen", own+"ends.go",
+			"(isOfSource && fork.Target == w.Name && r.number <= fork.Number)",
 			"isOfSource"),
 		rule("a discard ends its timeline", own+"demote.go", "= true, discard; d.owes", "= true, false; d.owes",
 			"if discard && made != nil {", "if false {"),
-		rule("a restore takes over only when it is told to", plans+"sites.go", "p.TakeOver || (len(heads)", "true || (len(heads)"),
+		rule("a restore takes over only when it is told to", plans+"sites.go", "p.TakeOver || (len(heads)",
+			"true || (len(heads)"),
 		rule("a past ends at its fork", timelines+"heads.go", "	slices.Reverse(past)\n	return past", "	return s"),
 	})
 }

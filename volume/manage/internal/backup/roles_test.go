@@ -322,7 +322,8 @@ func TestStandbysWaitForAWholeMoment(t *testing.T) {
 	primaries, standbys := w.guestPair()
 	w.must(w.backUpGuest(primaries...))
 	whole := primaries[0].disk.clone()
-	w.must(cmp.Or(w.backUpGuest(primaries[0]), errorOf(Guest{standbys[0].site(nil), standbys[1].site(nil)}.Follow(t.Context()))))
+	w.must(cmp.Or(w.backUpGuest(primaries[0]),
+		errorOf(Guest{standbys[0].site(nil), standbys[1].site(nil)}.Follow(t.Context()))))
 	w.want(standbys[0].disk.equals(whole), "a standby has a moment that its partner lacks")
 }
 
@@ -361,5 +362,6 @@ func TestStandbyKeepsWritesOfItsOwn(t *testing.T) {
 	a, b := w.pair()
 	own := b.write(1).disk.clone()
 	w.must(a.write(0).backup(nil))
-	w.want(errors.Is(b.follow(nil), ErrSplit) && b.disk.equals(own) && b.record.Split != "", "its writes are overwritten")
+	w.want(errors.Is(b.follow(nil), ErrSplit) && b.disk.equals(own) &&
+		b.record.Split != "", "its writes are overwritten")
 }

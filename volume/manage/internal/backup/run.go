@@ -168,7 +168,8 @@ func (w *writer) newManifest(size int64, parent *manifest) *manifest {
 		MasterKey: w.MasterKey, Together: w.Record.Together, Source: w.Record.Source,
 		Policies: w.Policies, Partners: w.partnersOfMoment(), Cluster: w.Record.ClusterID, Members: w.Record.Members,
 		Origin: cmp.Or(parent.Origin, w.origin()), Discarded: w.discards, HandedOver: recovery.IsHandedOver(&w.Record),
-		SnapshotAt: w.of.lateTime(), BackedUp: w.backedUp(), Moment: w.momentOfSnapshot(), TookOver: w.recorded().TookOver,
+		SnapshotAt: w.of.lateTime(), BackedUp: w.backedUp(),
+		Moment: w.momentOfSnapshot(), TookOver: w.recorded().TookOver,
 		FirstBackupAt: cmp.Or(parent.FirstBackupAt, append(w.runs.manifests(), r)[0].writtenAt()),
 		Salvaged:      cmp.Or(parent.Salvaged, w.salvaged()),
 	}}
@@ -177,7 +178,10 @@ func (w *writer) newManifest(size int64, parent *manifest) *manifest {
 // addPromotion records when, and in which group, the volume's current term as a primary has begun. The user may delete
 // the snapshot of the promotion, so each backup also takes that from the one before it. No timeline depends on it.
 func (w *writer) addPromotion(ctx context.Context, to *header) error {
-	last := w.local.last(func(s Snapshot) bool { return s.isImported() || strings.HasPrefix(s.Name, timeline.Promoted) })
+	last := w.local.last(func(s Snapshot) bool {
+		return s.isImported() ||
+			strings.HasPrefix(s.Name, timeline.Promoted)
+	})
 	if !last.isImported() {
 		to.PromotedAt = last.Time.UTC()
 	}

@@ -135,7 +135,8 @@ func TestSalvageTakesNothingFromADrill(t *testing.T) {
 		w.rot(b, 0)
 		if isFollowedDeleted {
 			w.must(w.rm(nil, followed))
-			maps.DeleteFunc(want.cells, func(cell uint64, _ byte) bool { return cell < perRegion }) // its past is unknown
+			// Its past is unknown.
+			maps.DeleteFunc(want.cells, func(cell uint64, _ byte) bool { return cell < perRegion })
 		} else {
 			w.rot(followed, 0)
 		}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"sync"
 
 	"filippo.io/age"
 	"github.com/klauspost/compress/zstd"
@@ -48,12 +47,9 @@ func (s *sealer) seal(fill func(*zstd.Encoder) error) ([]byte, error) {
 	return s.out.Bytes(), err
 }
 
-// unpackers has idle decoders. A new one allocates its window, which takes longer than the reading of a header.
-var unpackers sync.Pool
-
 // unseal passes an object's content to read. Any error but errNewer is damage.
 func (t *Target) unseal(name string, sealed []byte, read func(io.Reader) error) error {
-	content, _ := unpackers.Get().(*zstd.Decoder)
+	content, _ := t.cache.unpackers.Get().(*zstd.Decoder)
 	packed, err := age.Decrypt(bytes.NewReader(sealed), t.key)
 	if err == nil && content == nil {
 		content, err = zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(maxWindow))
@@ -64,7 +60,7 @@ func (t *Target) unseal(name string, sealed []byte, read func(io.Reader) error) 
 	if err == nil {
 		err = read(content)
 		_ = content.Reset(nil) // it lets go of the object, and fails only after Close
-		unpackers.Put(content)
+		t.cache.unpackers.Put(content)
 	}
 	if err == nil || errors.Is(err, errNewer) {
 		return err

@@ -56,8 +56,15 @@ type Target struct {
 
 	bandwidth int64 // how many bytes a backup reads in a second; 0 for no limit
 
-	outage  atomic.Pointer[error] // of a request that is being repeated
-	headers *sync.Map             // by the names of manifests, which never change
+	outage atomic.Pointer[error] // of a request that is being repeated
+	cache  *cache
+}
+
+// cache has what makes the reading of many headers quick.
+type cache struct {
+	headers sync.Map // by the names of manifests, which never change
+	// unpackers has idle decoders. A new one allocates its window, which takes longer than the reading of a header.
+	unpackers sync.Pool
 }
 
 // Init makes an existing folder or bucket a target, and writes the target's file. It completes an earlier call.
@@ -208,7 +215,7 @@ func Open(ctx context.Context, f *targetfile.File) (*Target, error) {
 }
 
 func connect(ctx context.Context, f *targetfile.File) (*Target, error) {
-	t := &Target{Name: f.Name, storeID: f.StoreID, now: time.Now, pause: time.Second, headers: new(sync.Map)}
+	t := &Target{Name: f.Name, storeID: f.StoreID, now: time.Now, pause: time.Second, cache: &cache{}}
 	where, err := locate(f.URL)
 	if err == nil {
 		t.key, err = age.ParseX25519Identity(f.Identity)

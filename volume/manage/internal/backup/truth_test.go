@@ -60,15 +60,16 @@ func newTruth(m *model, counts map[string]int) *truth {
 		m: m, parents: []content{0}, writers: []*modelVolume{nil}, ranWith: map[[2]content]bool{},
 		saved: map[string]savedBackup{}, moments: map[string][]string{}, excused: map[content]bool{},
 		discarded: map[content]bool{}, began: map[content]bool{}, handedOver: map[content]int{},
-		sawSplit: map[*modelVolume]bool{}, forgot: map[string]bool{}, commands: map[*modelSite]*command{}, counts: counts,
-		hasRun: map[*modelSite]bool{}, rehearsals: map[*modelVolume]string{},
+		sawSplit: map[*modelVolume]bool{}, forgot: map[string]bool{}, commands: map[*modelSite]*command{},
+		counts: counts, hasRun: map[*modelSite]bool{}, rehearsals: map[*modelVolume]string{},
 	}
 }
 
 func (t *truth) expect(holds bool, layout string, args ...any) {
 	if !holds && t.fault == "" {
 		for _, b := range Listed(t.m.backups()) {
-			t.m.say("the target has %s %d by %s of %d, %.9s, ended: %v", b.Volume, b.Number, b.ClusterID, t.of(b.Identity),
+			t.m.say("the target has %s %d by %s of %d, %.9s, ended: %v", b.Volume, b.Number, b.ClusterID,
+				t.of(b.Identity),
 				b.Snapshot, b.Ended)
 		}
 		t.fault, t.faultAt = fmt.Sprintf(layout, args...), len(t.m.story)
@@ -143,7 +144,8 @@ func (t *truth) counting(saved map[string]savedBackup, series string) (all []con
 	}
 	for _, b := range saved {
 		mates := t.moments[b.identity]
-		isWhole := len(mates) > 0 && !slices.ContainsFunc(mates, func(identity string) bool { return !exists[identity] })
+		isWhole := len(mates) > 0 &&
+			!slices.ContainsFunc(mates, func(identity string) bool { return !exists[identity] })
 		if b.series == series && isWhole && !t.excused[b.holds] {
 			all = append(all, b.holds)
 		}
@@ -165,7 +167,8 @@ func (t *truth) forgets(s *modelSite) {
 
 func (t *truth) ask(s *modelSite, isChosen bool) *command {
 	c := &command{
-		saved: maps.Clone(t.saved), discarded: maps.Clone(t.discarded), isChosen: isChosen, sawSplit: maps.Clone(t.sawSplit),
+		saved: maps.Clone(t.saved), discarded: maps.Clone(t.discarded), isChosen: isChosen,
+		sawSplit: maps.Clone(t.sawSplit),
 	}
 	t.commands[s] = c
 	return c
@@ -265,7 +268,7 @@ func (t *truth) changedRole(v *modelVolume) {
 		t.givesUp([]*modelVolume{v})
 	}
 	if v.record.Standby {
-		if v.record.Series == "" || v.record.Target != "" && t.began[holds] || t.writers[holds] == v {
+		if v.record.Series == "" || t.began[holds] || t.writers[holds] == v {
 			t.handedOver[holds]++
 		}
 		return
@@ -275,7 +278,8 @@ func (t *truth) changedRole(v *modelVolume) {
 	if !c.isForced {
 		t.handedOver[holds]--
 		t.counts["switches"]++
-		t.expect(t.handedOver[holds] >= 0 || t.forgot[v.series()], "a planned switch loses writes, or makes two primaries")
+		t.expect(t.handedOver[holds] >= 0 ||
+			t.forgot[v.series()], "a planned switch loses writes, or makes two primaries")
 	} else {
 		t.counts["failovers"]++
 	}
@@ -286,7 +290,8 @@ func (t *truth) restores(c *command, v *modelVolume, verdict openapi.Verdict, ta
 	t.m.say("%s restores %d to %s; ends until %d", v.site.cluster, v.holds(), v.name, verdict.EndsUntil)
 	t.counts["restores"]++
 	hasMate := len(v.site.volumes) > 1 // an earlier run has chosen the moment
-	t.judge(&command{saved: c.saved, discarded: c.discarded, isChosen: c.isChosen || hasMate}, v, verdict.Series, v.holds())
+	t.judge(&command{saved: c.saved, discarded: c.discarded, isChosen: c.isChosen || hasMate}, v, verdict.Series,
+		v.holds())
 	if !takesOver && !c.isChosen && verdict.Backup.ClusterID != v.site.cluster {
 		t.rehearsals[v] = verdict.Series
 	}
@@ -303,7 +308,8 @@ func (t *truth) judge(c *command, v *modelVolume, series string, holds content) 
 			v.record.Series != "", "a restore gets a rehearsal's writes")
 		t.expect(c.isBlind || !c.discarded[holds] || !t.discarded[holds], "the guest has the discarded write %d", holds)
 		for _, other := range t.counting(c.saved, series) {
-			t.expect(c.isBlind || t.leadsTo(other, holds), "%s has %d, and lacks the backup of %d", v.name, holds, other)
+			t.expect(c.isBlind ||
+				t.leadsTo(other, holds), "%s has %d, and lacks the backup of %d", v.name, holds, other)
 		}
 	}
 	for _, b := range t.saved { // a failover gives up what is in no whole moment
@@ -331,7 +337,8 @@ func (t *truth) wantFit(guest []*modelVolume) {
 func (t *truth) wantTogether(all []content) {
 	for _, a := range all {
 		for _, b := range all {
-			t.expect(a == b || t.ranWith[[2]content{a, b}], "a guest has the disks %v, which never existed together", all)
+			t.expect(a == b ||
+				t.ranWith[[2]content{a, b}], "a guest has the disks %v, which never existed together", all)
 		}
 	}
 }

@@ -136,8 +136,8 @@ func (w *way) ahead(past timeline.Series) timeline.Series {
 	return slices.DeleteFunc(past, func(b *openapi.Backup) bool { return b.VolumeID != w.writer || !w.isAhead(b) })
 }
 
-// isAhead is for a backup by the anchor's writer. The numbers of two targets can't be compared. So if this one lacks the
-// anchor, the times of that writer's snapshots say whether it lags.
+// isAhead is for a backup by the anchor's writer. The numbers of two targets can't be compared. So if this one lacks
+// the anchor, the times of that writer's snapshots say whether it lags.
 func (w *way) isAhead(b *openapi.Backup) bool {
 	at := w.local.anchor()
 	if w.number > 0 || b.Identity == at.identity() {

@@ -29,8 +29,8 @@ type world struct {
 	truth  map[string]*disk // by identity
 	clock  time.Time
 	writes int
-	// headers, unless nil, is shared by all clients.
-	headers *sync.Map
+	// cache, unless nil, is shared by all clients.
+	cache *cache
 }
 
 func newWorld(t *testing.T) *world {
@@ -154,7 +154,7 @@ func (*client) Close() error { return nil }
 func (w *world) target(h hook) *Target {
 	return &Target{
 		Name: "t", store: &client{w: w, before: h}, key: w.key, now: func() time.Time { return w.clock },
-		headers: cmp.Or(w.headers, new(sync.Map)),
+		cache: cmp.Or(w.cache, &cache{}),
 	}
 }
 

@@ -102,8 +102,8 @@ func (t *Target) WarnOfFormerSeries(ctx context.Context, q Query, deleted *Backu
 }
 
 // Newest returns, of what FindExactly has found, the backup that a volume's name or ID means. A writer's ID means that
-// writer, unless it is also the series. Otherwise the cluster's primary of the series decides, if there is one, and else
-// the only head.
+// writer, unless it is also the series. Otherwise the cluster's primary of the series decides, if there is one, and
+// else the only head.
 func Newest(found []*Backup, volume string, primary *recovery.Volume) (*Backup, error) {
 	series := timeline.Of(Listed(found))
 	var b *openapi.Backup
