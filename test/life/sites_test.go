@@ -46,14 +46,13 @@ func (s *site) tickAtHome() map[string]disk {
 	return map[string]disk{l.primary.name: l.primary.disk, l.partner.name: l.partner.disk}
 }
 
-// loseHome has the copy get the group's next moment only of one member, which it returns.
-func (s *site) loseHome() (ahead *volume) {
+// loseHome has the copy get the group's next moment only of one member.
+func (s *site) loseHome() {
 	l, group := s.home, s.home.group()
 	s.tickAtHome()
 	l.random.Shuffle(len(group), func(i, j int) { group[i], group[j] = group[j], group[i] })
 	l.mirror(l.main, s.main, l.newest(group[1], l.main).Object+".done")
 	l.setPolicy(l.keeps)
-	return group[0]
 }
 
 // item is a volume in the output of a command that restores many.
@@ -155,7 +154,7 @@ func (l *life) restoreSite() {
 	for _, it := range where(items, isOfGroup) {
 		s.want(it.State == "exists", "%s is %s at the repetition: %s", it.Volume, it.State, it.Error)
 	}
-	s.wantAll(slices.Concat(first, items), all) // by now the group may have backups in new series
+	s.wantAll(slices.Concat(first, items), all)
 	s.wantDisks(s.wantItems(slices.DeleteFunc(items, isOfGroup), "restored", all))
 	s.wantDisks(common)
 }
@@ -182,8 +181,7 @@ func (l *life) followSite() {
 	late := s.addAtHome()
 	disks[late.name] = late.disk
 
-	ahead := s.loseHome()
-	s.awaitFollowed(ahead, l.newest(ahead, l.main))
+	s.loseHome() // neither the policy nor the failover may import half a moment
 	settings.EverySeconds = 86400
 	s.putPolicy(l.policy, settings)
 	s.graven("volume", "promote", "--all", "--force")
@@ -208,12 +206,4 @@ func (s *site) addAtHome() *volume {
 	p := get(s.admin.Find(s.Context(), v.name))(s).Protection
 	s.want(p != nil && p.Standby && slices.Equal(p.Policies, []string{l.policy}), "the new standby has %+v", p)
 	return v
-}
-
-func (s *site) awaitFollowed(v *volume, b stored) {
-	standby := s.known(v.name, b.disk)
-	await.Until(s, "the import of "+b.Snapshot, func() bool {
-		time.Sleep(pollPause)
-		return slices.Contains(s.snapshotsOf(standby), b.Snapshot)
-	})
 }

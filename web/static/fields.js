@@ -94,6 +94,12 @@ export function encryption() {
   return { field, row: labelled("Encryption", field, key.field), value };
 }
 
+/** @param {string} id @param {string} label @param {string} effect @returns {Field} */
+export function tick(id, label, effect) {
+  const field = el("input", { id: `ask-${id}`, type: "checkbox" });
+  return { field, row: labelled(label, field, effect), value: () => field.checked };
+}
+
 // ticks asks for any of some names. A mixed name has a dash until the user clicks it, and undecided returns such names.
 /**
  * @param {string} id @param {string} label @param {string[]} names @param {string[]} chosen @param {string[]} mixed

@@ -4,7 +4,7 @@
 import { backupsOf } from "./backups.js";
 import { isAdmin } from "./buttons.js";
 import { byID, el } from "./dom.js";
-import { UNITS, choice, input, volumeName } from "./fields.js";
+import { UNITS, choice, input, tick, volumeName } from "./fields.js";
 import { clock, count, dim, own, size, tag } from "./format.js";
 import { job } from "./forms.js";
 import { unfinishedJobs } from "./jobs.js";
@@ -173,8 +173,7 @@ function plan(inputs, load, target, caller) {
 async function stillFits(shown, fresh, target) {
   const toDo = shown.filter(isToDo);
   const guests = new Set(toDo.map((v) => v.backup.together).filter(Boolean));
-  const isFixed = (/** @type {Verdict} */ v) =>
-    (v.state === "exists" || v.reason === "continues") && guests.has(v.backup?.together);
+  const isFixed = (/** @type {Verdict} */ v) => (v.state === "exists" || v.job_id) && guests.has(v.backup?.together);
   const stateOf = (/** @type {Verdict} */ v) => v && `${v.state} ${v.job_id} ${isFixed(v) && v.taken_at}`;
   const now = new Map(fresh.map((v) => [v.series, v]));
   if (shown.some((v) => stateOf(v) !== stateOf(now.get(v.series)))) return false;
@@ -208,8 +207,8 @@ const isToDo = (/** @type {Verdict} */ v) => isPlanned(v) && !v.job_id;
 const backupsIn = async (target, volume) =>
   (await get(`v1/targets/${target}/backups`, { volume }, TARGET_MS)).items.map((b) => ({ ...b, target }));
 
-// judgedBackupsIn asks the planner about each series that several sites have written. Only the planner knows whether
-// the newest backup is a state of the volume, or of a drill, or of a site that has given way.
+// judgedBackupsIn asks the planner about each series that several sites have written. Its newest backup may be of a
+// site that has given way.
 /** @param {string} target @param {string} [volume] @returns {Promise<Offered[]>} */
 async function judgedBackupsIn(target, volume) {
   const all = await backupsIn(target, volume);
@@ -251,7 +250,7 @@ const DAMAGED = "This backup is damaged. Choose an older one, or use graven back
 
 const writerOf = (/** @type {Schemas["Backup"]} */ b) => `${b.volume} (${b.volume_id.slice(0, 8)})`;
 
-const isContested = (/** @type {Offered} */ b) => b.verdict?.reason === "two-sites";
+const isContested = (/** @type {Offered} */ b) => b.verdict?.reason === "split";
 
 // siteChoice asks for the cluster whose backups count. It proposes none, since the newest backup may be a stale site's.
 /** @param {Offered[]} all the newest first @param {string} ownCluster */
@@ -264,15 +263,12 @@ function siteChoice(all, ownCluster) {
   return site;
 }
 
-// doubts returns why the user may have meant another site's backup.
+// otherSite says why a backup is not of the site that goes on.
 /** @param {Offered} b */
-function doubts(b) {
-  if (!b.verdict) return [];
-  if (isContested(b)) return [`several sites have written the volume, and this backup is of ${writerOf(b)}`];
-  const { backup: newest, warnings = [] } = b.verdict;
-  const origin = `several sites have backed the volume up, and this backup is of ${writerOf(b)}`;
-  if (!newest || newest.backup_id === b.backup_id) return [origin, ...warnings];
-  return [`${origin}; the volume's newest state is snapshot ${newest.snapshot} of ${writerOf(newest)}`];
+function otherSite(b) {
+  if (isContested(b)) return `several sites have written the volume, and this backup is of ${writerOf(b)}`;
+  const newest = isAside(b) && b.verdict.backup;
+  return newest && `the volume's newest state is snapshot ${newest.snapshot} of ${writerOf(newest)}`;
 }
 
 // oneVolume describes a restore of the backup that the user has chosen.
@@ -282,7 +278,7 @@ function oneVolume(b, name) {
     b.together && `it is one disk of the group ${b.together}; restore the group to get disks that fit together`,
     b.discarded && "its volume has given these writes up",
     b.foreign && "another cluster has made this backup, and several clusters have a volume of this name",
-    ...doubts(b),
+    otherSite(b),
   ].filter(Boolean);
   const detail = `a new volume gets snapshot ${b.snapshot} of ${b.volume}, with ${size(b.data_bytes)} of data`;
   return planTable([{
@@ -291,7 +287,7 @@ function oneVolume(b, name) {
   }]);
 }
 
-// writersOf groups backups by the volume that has made them, since a series also has the backups of a drill. A volume
+// writersOf groups backups by the volume that has made them, since each site writes to the series. A volume
 // goes by its newest name. The volume with the ID first comes before the others, and a volume of this cluster before
 // another cluster's namesake. The sites of one series are no such namesakes.
 /** @param {Offered[]} all @param {string} ownCluster @param {string} [first] */
@@ -395,23 +391,25 @@ export const restoreForms = {
     const at = input("at", "No backup after", { type: "datetime-local", required: false, step: 1, max: "9999-12-31T23:59:59" });
     const except = input("except", "Leave out", { required: false, placeholder: "names, with commas" });
     const site = siteChoice(all, ownCluster);
+    const takeOver = tick("take-over", "The former site is lost", "its standbys follow the restored volumes");
     async function load() {
       if (at.field.validity.rangeOverflow) throw new Error("The year must have four digits.");
       return get("v1/recovery-plan", {
         action: "restore", target, of: of.value(), at: at.value() && new Date(at.value()).toISOString(),
-        except: except.value().split(/[\s,]+/), of_cluster: site.value(),
+        except: except.value().split(/[\s,]+/), of_cluster: site.value(), take_over: takeOver.value() || undefined,
       }, TARGET_MS);
     }
-    const planned = plan([of, at, except, site], load, target, caller);
+    const planned = plan([of, at, except, site, takeOver], load, target, caller);
     return {
       title: `Restore a group from ${target}`, submit: "Restore as planned",
       text: [`Each missing volume comes back under its name, even one that you have deleted, unless you leave it out. The
         disks of a guest get one moment. No existing disk changes.`],
-      fields: { of, at, except, site, plan: planned },
+      fields: { of, at, except, site, takeOver, plan: planned },
       prepare: (got) => planned.confirm().then(() => addPolicies(got.plan.policies)),
       steps: (got) => got.plan.items.filter(isPlanned).map((/** @type {Verdict} */ v) => ({
         ...job([v.volume], {
           kind: "restore", volume: v.volume, target, backup: restoring(v.backup),
+          keep_series: v.keep_series, ends_until: v.ends_until,
           ...(v.without_group && { without: ["together"] }),
           ...(v.policies && { policies: v.policies }),
         }),

@@ -94,7 +94,7 @@ func TestDashboardChecksAPlanAgain(t *testing.T) {
 
 	create("root")
 	o.refused("namesake", "can't be restored", o.open("backups"), press("restore-many"),
-		browser.Shows("#ask-plan", "1 failed"))
+		browser.Shows("#ask-plan", "2 failed"))
 	do("volume", "rm", "root", "--yes", "--snapshots")
 	o.look("remedy", browser.Press("#ask-submit"), browser.Shows("#ask-plan", "2 planned"))
 
@@ -126,13 +126,15 @@ func TestDashboardComparesOnlyTheMomentsThatAPlanNeeds(t *testing.T) {
 		do("backup", "restore", root+"@"+snapshot, "--to", "root")
 	}
 	do("volume", "rm", "data", "--yes", "--snapshots")
-	restoreRoot("one")
+	restoreRoot("two")
 
 	o.look("plan", o.open("backups"), press("restore-many"), browser.Fill("#ask-of", "all"),
 		browser.Holds(`document.querySelector("#ask-of").dispatchEvent(new Event("change"))`),
 		browser.Shows("#ask-plan", "1 planned, 2 exists"))
-	restoreRoot("two")
+	restoreRoot("one")
 	o.refused("replaced", "The plan has changed")
+	restoreRoot("two")
+	o.look("remedy", browser.Press("#ask-submit"), browser.Shows("#ask-plan", "1 planned, 2 exists"))
 	do("backup", "create", "solo")
 	o.answer("rest", "Restored volume data")
 
@@ -336,12 +338,13 @@ func TestDashboardProposesTheBackupOfTheSiteThatGoesOn(t *testing.T) {
 
 	do("volume", "promote", "a", "--force")
 	backUp("b@third")
-	backUp("a@drill")
-	proposes("beside-a-drill", "b", "third")
+	backUp("a@stray")
+	proposes("in-a-split", "b", "third")
 	do("volume", "demote", "a", "--discard")
-	proposes("after-a-drill", "a", "third")
-	o.look("drill-chosen", o.open("backups"), browser.Press("td [data-action=restore]"),
-		browser.Shows("#ask-plan", "gets snapshot drill"),
+	proposes("after-a-discard", "a", "third")
+	o.look("discarded-chosen", o.open("backups"), browser.Press("td [data-action=restore]"),
+		browser.Shows("#ask[open] #ask-plan", "gets snapshot demoted:"), enter("backup", "3"),
+		browser.Shows("#ask-plan", "gets snapshot stray"), browser.Shows("#ask-plan", "has given these writes up"),
 		browser.Shows("#ask-plan", "newest state is snapshot third of b"))
 }
 

@@ -283,7 +283,15 @@ func TestDashboardAsksForTheSite(t *testing.T) {
 	o.refused("one", "Several sites have written", press("restore"), browser.Has("#ask[open]"), enter("name", "copy"))
 	o.look("many", browser.Press("#ask-cancel"), press("restore-many"), browser.Shows("#ask-plan", "1 failed"),
 		enter("site", site), browser.Shows("#ask-plan", "1 planned"))
-	o.answer("restore", "Restored volume db")
+	onBothScreens(o.ctx, t, "take-over", browser.Shows("#ask-plan", "1 planned"))
+	o.answer("restore", "Restored volume db", browser.Press("#ask-take-over"), browser.Shows("#ask-plan", "1 planned"))
+	restored := o.Show().Volume("db").VolumeID
+	all := e2e.Decoded[openapi.BackupList](t, o.do("backup ls -o json")).Items
+	for _, b := range all {
+		if b.Series != all[0].Series || b.Ended == (b.VolumeID == restored) {
+			t.Errorf("the restored volume has not taken the place of the writer of %+v", b)
+		}
+	}
 	if size := e2e.Decoded[openapi.Volume](t, o.do("volume show db -o json")).SizeBytes; size != 2<<20 {
 		t.Errorf("the volume has %d bytes, so it has the stale disk", size)
 	}
