@@ -3398,14 +3398,14 @@ type JobReport struct {
 // | `upgrade` | | `format_version` | yes | |
 // | `recover` | | `new_log`, `confirms` | yes | |
 // | `delete` | | `with_snapshots`, `keep_objects` | yes | |
-// | `backup` | `target` | `snapshot` | | yes |
-// | `restore` | `target`, `backup` | `standby`, `without`, `store`, `skip_damage`, all of `VolumeSpec` | yes | yes |
+// | `backup` | `target` | `snapshot`, `take_over` | | yes |
+// | `restore` | `target`, `backup` | `standby`, `keep_series`, `ends_until`, `without`, `store`, `skip_damage`, all of `VolumeSpec` | yes | yes |
 // | `restore_in_place` | `target`, `backup` | `skip_damage` | yes | yes |
 // | `verify` | `target` | `snapshot` | | yes |
 // | `delete_backup` | `target` | `snapshot`, `all` | | yes |
-// | `follow` | `target` | | yes | yes |
-// | `demote` | | `target`, `discard` | yes | |
-// | `promote` | | `target`, `force`, `max_step_back_seconds`, `of_cluster`, `volumes` | yes | |
+// | `follow` | `target` | `volumes` | yes | yes |
+// | `demote` | | `target`, `discard`, `volumes` | yes | |
+// | `promote` | | `target`, `force`, `as_is`, `max_step_back_seconds`, `of_cluster`, `volumes` | yes | |
 //
 // `volumes` replaces `volume`. `delete_backup` needs `snapshot` or `all`. Only an upload creates an `import`.
 //

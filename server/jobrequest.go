@@ -94,10 +94,15 @@ func (s *Server) jobRequest(b openapi.JobRequest) (store.CreateJobRequest, error
 			return store.CreateJobRequest{}, err
 		}
 	}
+	var tries string
+	if b.Force && !b.AsIs {
+		tries, _ = s.targetOfSites(volumes) // a failover needs no target
+	}
 	return store.CreateJobRequest{
 		Kind: string(b.Kind), Volumes: volumes, Creates: creates, From: snapshotOf(b.From), Snapshot: b.Snapshot, SizeBytes: b.SizeBytes,
 		WithSnapshots: b.WithSnapshots, Store: b.Store, Deadline: deadline, ByCaller: b.ByCaller,
 		Request: encoded(b), RequestHash: hash, Target: b.Target, Yields: b.Unhurried, OfGuest: isOfGuest(&b),
+		Tries: tries,
 	}, checkStoreURL(b.Store)
 }
 

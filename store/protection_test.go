@@ -435,6 +435,28 @@ func TestPolicyAvoidsAnAgentThatCannotWrite(t *testing.T) {
 	check(t, equal("problems", len(n.s.View().TargetProblems()), 1))
 }
 
+func TestFailoverGoesToAnAgentWithItsTarget(t *testing.T) {
+	t.Parallel()
+	n := newNights(t)
+	agentWith := func(targets ...string) ClaimJobRequest {
+		d := daemon(t, n.s, func(r *RegisterRequest) { r.LeaseTTL = MaxLeaseTTL })
+		kinds := append(jobkind.Names(), jobkind.Guest)
+		agent := ClaimJobRequest{DaemonID: d.DaemonID, Stores: []string{"/"}, Targets: targets, Kinds: kinds}
+		wantClaim(t, n.s, "an agent without jobs", agent, nil)
+		return agent
+	}
+	with, without := agentWith("vault"), agentWith()
+	for target, taker := range map[string]ClaimJobRequest{"vault": with, "lost": without} {
+		r := CreateJobRequest{Kind: "promote", Volumes: []string{makeVolume(t, n.s).Name}, Tries: target}
+		job, err := n.s.CreateJob(t.Context(), r)
+		check(t, err)
+		if target == "vault" {
+			wantClaim(t, n.s, "an agent without the target", without, nil)
+		}
+		wantClaim(t, n.s, "the agent for "+target, taker, job)
+	}
+}
+
 func TestPolicyOfAFormerLeader(t *testing.T) {
 	t.Parallel()
 	n := newNights(t, nightly("a", "nowhere"))

@@ -55,7 +55,7 @@ const (
 // once a second during steps that take longer than that. Either may be nil. An operation makes one
 // call at a time, from any goroutine, and waits for the call to return.
 func (m *Manager) WithFeedback(notify func(Notice), progress func(Progress)) *Manager {
-	with := &Manager{cluster: m.cluster, asJobs: m.asJobs, targets: m.targets}
+	with := &Manager{cluster: m.cluster, asJobs: m.asJobs, targets: m.targets, silent: m.silent}
 	if notify != nil {
 		with.notify = func(n feedback.Notice) { notify(Notice{Level(n.Level), n.Text}) }
 	}

@@ -106,7 +106,7 @@ func (m *Manager) doJob(ctx context.Context, c *owner.Claim, as *gateway.Owner, 
 	if !known || len(c.Job.Volumes) == 0 {
 		return nil, fmt.Errorf("this release can't do a job of the kind %q with %d volumes", c.Job.Kind, len(c.Job.Volumes))
 	}
-	own := &Manager{cluster: m.cluster, targets: m.targets, offered: m.offered}
+	own := &Manager{cluster: m.cluster, targets: m.targets, offered: m.offered, silent: m.silent}
 	own.cluster.API, own.cluster.Owner = c.API, as
 	own.notify = func(n feedback.Notice) {
 		if c.Notify(n); m.notify != nil {

@@ -69,7 +69,10 @@ func (j *job) promote(ctx context.Context, t *openTarget) (made []*backup.Backup
 	if err != nil {
 		return nil, err
 	}
-	promoted := slices.DeleteFunc(slices.Clone(guest), func(s *backup.Site) bool { return !s.Record.Standby && !j.again() })
+	promoted := slices.DeleteFunc(slices.Clone(guest), func(s *backup.Site) bool {
+		return !s.Record.Standby &&
+			!j.again()
+	})
 	if j.request.Force {
 		err = j.failOver(ctx, t, guest)
 	} else {
@@ -83,8 +86,8 @@ func (j *job) promote(ctx context.Context, t *openTarget) (made []*backup.Backup
 	return made, err
 }
 
-// takeOver is a planned promotion. Its backups stay the newest until a policy is due, so they record the new groups, and
-// the policies that the volumes get only if it succeeds.
+// takeOver is a planned promotion. Its backups stay the newest until a policy is due, so they record the new groups,
+// and the policies that the volumes get only if it succeeds.
 func (j *job) takeOver(ctx context.Context, t *openTarget, guest backup.Guest) ([]*backup.Backup, error) {
 	ready, refusal := guest.CatchUp(ctx)
 	t.followGroups(ctx, guest) // even a refused promotion has followed
@@ -125,9 +128,8 @@ func (j *job) failOver(ctx context.Context, t *openTarget, guest backup.Guest) e
 		if name == "" || j.request.AsIs || slices.Index(names, name) < i {
 			continue
 		}
-		soon, cancel := context.WithTimeout(ctx, backup.Patience)
-		target, err := j.openTarget(soon, name)
-		if cancel(); err != nil {
+		target, err := j.openInTime(ctx, name)
+		if err != nil {
 			t.notes.Warnf("the failover does without target %s: %v", name, err)
 			continue
 		}
@@ -136,4 +138,21 @@ func (j *job) failOver(ctx context.Context, t *openTarget, guest backup.Guest) e
 	}
 	defer t.followGroups(ctx, guest)
 	return guest.Force(ctx, f)
+}
+
+// openInTime waits only briefly for a target that has failed before, because the guests of a whole site may follow.
+func (m *Manager) openInTime(ctx context.Context, name string) (*backup.Target, error) {
+	patience := backup.Patience
+	if _, wasSilent := m.silent.Load(name); wasSilent {
+		patience = time.Second
+	}
+	soon, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	target, err := m.openTarget(soon, name)
+	if err != nil {
+		m.silent.Store(name, true)
+		return nil, err
+	}
+	m.silent.Delete(name)
+	return target, nil
 }

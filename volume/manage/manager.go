@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/tls"
 	"log/slog"
+	"sync"
 	"time"
 
 	"github.com/gravenio/graven/internal/fault"
@@ -77,6 +78,7 @@ type Manager struct {
 	asJobs   bool // see WithJobs
 	targets  targetfile.Folder
 	offered  *offeredTargets // nil unless the manager is an agent's
+	silent   *sync.Map       // has the names of the targets that have not answered the last failover
 }
 
 // New checks the options. It does not connect.
@@ -94,7 +96,7 @@ func New(o Options) (*Manager, error) {
 	case o.CopyRate != 0 && o.CopyRate < minRate:
 		return nil, fault.Invalidf("the rate of copying is %s: must be 1MiB or more", words.Size(o.CopyRate))
 	}
-	return &Manager{targets: targetfile.Folder(o.Targets), cluster: gateway.Cluster{
+	return &Manager{targets: targetfile.Folder(o.Targets), silent: &sync.Map{}, cluster: gateway.Cluster{
 		API: o.API, Daemons: o.Daemons, Logger: cmp.Or(o.Logger, slog.New(slog.DiscardHandler)), Hostname: host, Dedicated: o.Dedicated,
 		ReplaceAfter: cmp.Or(o.ReplaceAfter, defaultReplaceAfter), CollectRate: o.CollectRate, CopyRate: o.CopyRate, NoDeferral: o.NoDeferral,
 		OpenTimeout: cmp.Or(o.OpenTimeout, defaultOpenTimeout), Memory: &gateway.MemoryBudget{Limit: uint64(o.Memory)},

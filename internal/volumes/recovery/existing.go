@@ -63,7 +63,7 @@ func (p *planner) keep(d *disk) {
 		d.fail(NameTaken, "the cluster has it, from a backup after the chosen time: to replace its disk, add "+
 			"--in-place; to keep it, add --except %s", d.name)
 	case d.isRestored() && p.TakeOver && len(d.rivals()) > 0 && v.series() == d.series:
-		d.fail(split, "the cluster has it, and has not taken it over: run `graven volume promote %s --force "+
+		d.fail(split, "the cluster has it, and has not taken it over: run `graven volume promote %s "+
 			"--of-cluster this`", d.name)
 	case slices.ContainsFunc(v.Snapshots, func(s Snapshot) bool { return IsSalvaged(s.Name) && s.IsShared() }):
 		d.decide(openapi.VerdictDamaged, present, "an earlier restore has skipped damage")

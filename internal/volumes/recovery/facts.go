@@ -69,8 +69,8 @@ type Facts struct {
 	Backups, Unfinished []openapi.Backup
 	Jobs                []openapi.Job // the unfinished ones
 	Volumes             []Volume
-	// OfPromoted has the backups of the primaries that have been standbys, by their IDs. Only a planned promotion needs
-	// them.
+	// OfPromoted has, by their IDs, the backups of the primaries that another site may have written, too. Only a
+	// promotion needs them.
 	OfPromoted map[string]Listing
 }
 
@@ -216,7 +216,7 @@ func PlanFrom(ctx context.Context, from Source, r *Request, now time.Time) (*ope
 		}
 	}
 	f.OfPromoted = map[string]Listing{}
-	failures := map[string]error{} // a target that fails is asked only once
+	failures := map[string]error{}
 	for i := range f.Volumes {
 		v := &f.Volumes[i]
 		if !concerned[v.Name] && !concerned[v.series()] {
@@ -225,23 +225,48 @@ func PlanFrom(ctx context.Context, from Source, r *Request, now time.Time) (*ope
 		if v.Snapshots, err = SnapshotsOf(ctx, from, v.ID); err != nil {
 			return nil, err
 		}
-		target := cmp.Or(v.Protection.Target, r.Target)
-		if r.Action != openapi.RecoveryPromote || r.Force || !v.mayHaveRival() || target == "" {
-			continue
+		if r.Action == openapi.RecoveryPromote && !v.Protection.Standby {
+			f.OfPromoted[v.ID] = readRivals(ctx, from, r, v, failures)
 		}
-		var list openapi.BackupList
-		if failures[target] == nil {
-			limited, cancel := context.WithTimeout(ctx, seriesTime)
-			list, failures[target] = from.Backups(limited, target, v.series())
-			cancel()
-		}
-		f.OfPromoted[v.ID] = Listing{list.Items, failures[target]}
 	}
 	return Plan(r, f)
 }
 
-// seriesTime limits the listing of one series. The guests of a planned switch are stopped while it runs.
-const seriesTime = time.Minute
+// seriesTime limits the listing of one series, and failoverTime in a failover. Guests are stopped while it runs.
+const seriesTime, failoverTime = time.Minute, 10 * time.Second
+
+// readRivals returns a listing of a primary's series that has another site's head, if the request depends on that. A
+// target that fails is asked only once.
+func readRivals(ctx context.Context, from Source, r *Request, v *Volume, failures map[string]error) (found Listing) {
+	var targets []string
+	if r.OfCluster == ThisCluster {
+		for _, b := range v.Protection.Backups {
+			targets = append(targets, b.Target)
+		}
+	} else if !r.Force && v.mayHaveRival() {
+		targets = []string{cmp.Or(v.Protection.Target, r.Target)}
+	}
+	for _, target := range where(targets, func(name string) bool { return name != "" }) {
+		var list openapi.BackupList
+		if failures[target] == nil {
+			limited, cancel := context.WithTimeout(ctx,
+				map[bool]time.Duration{true: failoverTime, false: seriesTime}[r.Force])
+			list, failures[target] = from.Backups(limited, target, v.series())
+			cancel()
+		}
+		if len(v.rivalsIn(list.Items)) > 0 {
+			return Listing{Backups: list.Items}
+		}
+		if !r.Force {
+			found.Err = cmp.Or(found.Err, failures[target])
+		}
+	}
+	return found
+}
+
+func (v *Volume) rivalsIn(series []openapi.Backup) timeline.Series {
+	return where(timeline.Of(series).Heads(), func(b *openapi.Backup) bool { return b.VolumeID != v.ID })
+}
 
 // policyTargets returns the targets that a volume's policies name.
 func (f *Facts) policyTargets(v *Volume) (targets []string) {

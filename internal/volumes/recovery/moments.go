@@ -80,7 +80,10 @@ func (p *planner) refuseMoments() {
 			// Disks that were taken one by one have no moment, so the user may say how close is close enough.
 			isClose := p.MaxStepBackSeconds > 0 && !slices.Contains(partners, o.series) &&
 				at.time.Sub(o.current().time).Abs() <= seconds(p.MaxStepBackSeconds)
-			return o.guest == d.guest && o.at >= 0 && ((!p.fits(d, o) && !isClose) || at.contradicts(o.current()))
+			isExempt := !slices.Contains(partners, o.series) && !slices.Contains(o.current().mates(), d.series) &&
+				d.volume != nil && d.volume.recorded().BackedUp != nil && !usesTarget(p.Request)
+			return o.guest == d.guest && o.at >= 0 && !isExempt &&
+				((!p.fits(d, o) && !isClose) || at.contradicts(o.current()))
 		})
 		switch {
 		case d.at < 0:

@@ -130,7 +130,7 @@ func (p *planner) keepGuestsApart() {
 		}
 		isOwn := func(v *Volume) bool {
 			o := p.bySeries[v.series()]
-			return o == nil || o.backups.OfCluster(d.site()) == nil
+			return o == nil || o.backups.FirstOf(d.site()) == nil
 		}
 		isForeign := func(o *disk) bool { return o.guest != d.guest && o.site() != d.site() }
 		for _, key := range partiesOf(d.spec.Together, d.spec.Owner, d.spec.Groups) {

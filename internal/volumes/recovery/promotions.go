@@ -30,6 +30,10 @@ func (p *planner) planPromotions() {
 		case !has.Standby:
 			p.keepPrimary(d)
 		case drills:
+		case !p.Force && p.OfCluster != "" && p.choosesMany():
+			d.skip(NotChosen, "it is a standby, and only --force is a failover")
+		case !p.Force && p.OfCluster != "":
+			d.fail(isStandby, "it is a standby: to make its disk the one that goes on, add --force")
 		case p.Force && p.OfCluster == "" && has.Split != "":
 			d.fail(split, "%s: choose a site with --of-cluster", has.Split)
 		case p.Force && p.OfCluster == "" && has.Discard:
@@ -62,7 +66,7 @@ func (p *planner) planPromotions() {
 func (p *planner) keepPrimary(d *disk) {
 	v, listed := d.volume, p.OfPromoted[d.volume.ID]
 	why := v.Protection.Split
-	rivals := where(timeline.Of(listed.Backups).Heads(), func(b *openapi.Backup) bool { return b.VolumeID != v.ID })
+	rivals := v.rivalsIn(listed.Backups)
 	targets := p.guestTargets(v)
 	switch {
 	case len(rivals) > 0:
@@ -79,11 +83,11 @@ func (p *planner) keepPrimary(d *disk) {
 	switch isAsked := !p.choosesMany() || (v.mayHaveRival() && !v.recorded().TookOver); {
 	case why == "" && p.OfCluster == "":
 	case p.OfCluster != ThisCluster:
-		d.fail(split, "it is a primary already, but %s: to keep its disk, add --force --of-cluster this; for the "+
+		d.fail(split, "it is a primary already, but %s: to keep its disk, add --of-cluster this; for the "+
 			"other site's, first run `graven volume demote %s --discard`",
 			cmp.Or(why, "the request names another site"), v.Name)
 		return
-	case p.Force && len(targets) > 0 && (v.Protection.Split != "" || isAsked):
+	case len(targets) > 0 && (why != "" || isAsked):
 		d.verdict.Targets = slices.Compact(slices.Sorted(slices.Values(targets)))
 		d.plan(TakesOver, "it keeps its disk, and a backup ends the timelines of the other sites")
 		return

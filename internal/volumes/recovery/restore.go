@@ -63,6 +63,7 @@ func (p *planner) planRestore() error {
 			d.at = len(d.states) - 1 // a standby goes on to a whole moment by itself
 		}
 	} else {
+		p.refuseSeveralSites()
 		p.failGuests()
 		p.refuseMoments()
 		p.failGuests()

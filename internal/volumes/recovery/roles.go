@@ -47,7 +47,7 @@ func (p *planner) chooseVolumes() error {
 		}
 	}
 	for _, d := range where(p.all, func(d *disk) bool { return !p.Apart && !p.excepts(d) }) {
-		p.joinMates(d, isNamed)
+		p.joinMates(d)
 	}
 
 	isChosen := map[*guest]bool{}
@@ -78,26 +78,25 @@ func (p *planner) addVolume(v *Volume) {
 	}
 }
 
-// joinMates joins the disks that one job takes. A standby's guest is that of its primary, as the disks' records agree.
-// Volumes that the user names together are one guest, too.
-func (p *planner) joinMates(d *disk, isNamed map[*Volume]bool) {
+// joinMates joins the disks that one job takes: those of a group, except an exempt disk without a second site. A
+// standby's guest is that of its primary, as the disks' records agree.
+func (p *planner) joinMates(d *disk) {
 	v := d.volume
-	if isNamed[v] {
-		join(p.all[0], d)
-	}
 	if p.bySeries[d.series] != d {
 		return
 	}
+	isAlone := func(v *Volume) bool { return p.isExempt(v) && !v.Protection.Standby && len(v.Protection.Backups) == 0 }
 	for _, mate := range p.guestOfToday(v) {
 		o := p.bySeries[mate.series()]
 		isRecorded := mate.Protection.Standby && v.Protection.Standby && p.Action != openapi.RecoveryDemote &&
 			v.recorded().Members != nil && mate.recorded().Members != nil
-		if o.volume == mate && !p.excepts(o) && !isRecorded && p.isExempt(v) == p.isExempt(mate) {
+		if o.volume == mate && !p.excepts(o) && !isRecorded && isAlone(v) == isAlone(mate) {
 			join(d, o)
 		}
 	}
-	for _, o := range p.disksOf(v.recordedMates()) {
-		isMutual := slices.Contains(o.volume.recordedMates(), d.series)
+	members := func(v *Volume) []string { return slices.Concat(v.recorded().Partners, listOf(v.recorded().Members)) }
+	for _, o := range p.disksOf(members(v)) {
+		isMutual := slices.Contains(members(o.volume), d.series)
 		if isMutual && !p.excepts(o) && v.Protection.Standby && p.Action != openapi.RecoveryDemote {
 			join(d, o)
 		}
@@ -189,7 +188,8 @@ func (p *planner) planDemotions() {
 }
 
 func (d *disk) mayGiveWay() bool {
-	return d.volume.Protection.Split != "" || d.volume.Protection.Standby || d.volume.mayHaveRival()
+	return d.volume.Protection.Split != "" || d.volume.Protection.Standby ||
+		(d.volume.mayHaveRival() && !d.volume.recorded().TookOver)
 }
 
 // TargetOfSites returns the target through which a volume switches sites, or "" if the user must choose. count is how

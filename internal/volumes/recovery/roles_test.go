@@ -66,6 +66,10 @@ func TestPromotion(t *testing.T) {
 		{"a user's job", "", guest + "; job follow a", "", "a:in-use b:in-use"},
 		{"a primary in a split", "", forced + "split=yes", "force", "a:split"},
 		{"it takes over", "", forced + "split=yes", "force cluster=this", "a@takes-over"},
+		{
+			"beside a standby, without force", "", forced + "split=yes; c standby got=s", "cluster=this",
+			"a@takes-over c:not-chosen",
+		},
 		{"it has taken over", "", forced + "took-over", "force cluster=this", "a:present"},
 		{"nothing looks for a rival", "", "a got=s followed=as", "force", "a:split"},
 		{"a second standby", "", "a standby got=s; x standby series=a there=a got=s", "", "a:namesake a@switches"},
@@ -93,6 +97,7 @@ func TestDemotion(t *testing.T) {
 		{"two targets", "", guest + ",weekly", "", "a:no-target b:no-target"},
 		{"one of them", "", guest + ",weekly", "target=offsite", "a@switches b@switches"},
 		{"a target of no policy", "", "a" + has, "target=usb", "a@switches!"},
+		{"a discard at a rebuilt site", "", "c got=s took-over" + has, "discard", "c:no-split"},
 		{"a discard", "", guest + " split=yes; c" + has, "discard", "a@switches b@switches c:no-split"},
 		{"two tenants' groups", "", guest + " owner=bob", "of=group:vm", "a:ambiguous b:ambiguous"},
 		{

@@ -177,7 +177,11 @@ func (p *planner) choosePast(d *disk) {
 	heads := d.backups.Heads()
 	isPrimary := d.volume != nil && !d.volume.Protection.Standby
 	if p.cluster != "" {
-		heads = where(timeline.Series{d.backups.OfCluster(p.cluster)}, func(b *openapi.Backup) bool { return b != nil })
+		chosen := d.backups.OfCluster(p.cluster)
+		if p.InPlace && isPrimary { // it is an ordinary write, and so may bring back any site's data
+			chosen = cmp.Or(chosen, d.backups.Tops().FirstOf(p.cluster))
+		}
+		heads = where(timeline.Series{chosen}, func(b *openapi.Backup) bool { return b != nil })
 	}
 	if isPrimary && (!p.InPlace || p.cluster == "" || p.cluster == p.ClusterID) {
 		d.past = d.backups.Past(cmp.Or(d.ownTop(), d.origin))
@@ -189,9 +193,10 @@ func (p *planner) choosePast(d *disk) {
 	}
 
 	if len(heads) == 0 && p.cluster != "" {
-		named := d.backups.Last(func(b *openapi.Backup) bool { return b.ClusterID != "" })
+		named := slices.Concat(d.backups,
+			d.backups.Heads()).Last(func(b *openapi.Backup) bool { return b.ClusterID != "" })
 		if named != nil && named.ClusterID != p.cluster {
-			d.isIgnored, d.past = true, d.backups
+			d.isIgnored, d.past = true, d.backups.Past(named)
 			return
 		}
 		heads = d.backups.Heads() // before 0.12.0, only the backups of a group name their cluster
@@ -248,7 +253,7 @@ func (p *planner) isGivenUp(d *disk) bool {
 	last := d.newest().backup
 	return last != nil && d.volume == nil && len(d.backups.Tops()) == 1 && (d.at < 0 || d.isSplit) &&
 		slices.ContainsFunc(p.disksOf(d.newest().Partners), func(o *disk) bool {
-			return !o.isSplit && o.site() != last.ClusterID && o.backups.OfCluster(last.ClusterID) != nil &&
+			return !o.isSplit && o.site() != last.ClusterID && o.backups.FirstOf(last.ClusterID) != nil &&
 				o.at >= 0 && !slices.Contains(o.current().Partners, d.series)
 		})
 }
@@ -268,6 +273,24 @@ func (p *planner) refuseSplit(d *disk) {
 // isRestored reports whether a restore has found the disk as a primary of the cluster, and does not replace it.
 func (d *disk) isRestored() bool {
 	return d.volume != nil && !d.volume.Protection.Standby && len(d.backups) > 0 && !d.verdict.InPlace
+}
+
+// refuseSeveralSites fails a takeover of the guests of several clusters. One site is lost, and the others may live.
+func (p *planner) refuseSeveralSites() {
+	sites := map[string]bool{}
+	for _, d := range where(p.all, func(d *disk) bool { return p.TakeOver && p.cluster == "" && !d.isSkipped() }) {
+		if d.volume == nil {
+			sites[d.site()] = true
+		} else if d.isRestored() && d.origin != nil && d.volume.recorded().TookOver {
+			sites[d.origin.ClusterID] = true
+		}
+	}
+	delete(sites, "")
+	delete(sites, p.ClusterID)
+	for _, d := range where(p.open(), func(d *disk) bool { return len(sites) > 1 && d.site() != p.ClusterID }) {
+		d.fail(ambiguous, "the chosen guests are of several clusters (%s): name the lost one with --of-cluster",
+			words.List(slices.Sorted(maps.Keys(sites))))
+	}
 }
 
 // planTimeline has a new volume continue its series. It takes the place of the other writers if the request says so, or

@@ -34,6 +34,8 @@ func TestOnlyTheUserChoosesASite(t *testing.T) {
 		{"a rebuilt site", "a s 0", "", "take-over", "a@s+ends"},
 		{"a take-over chooses no site", two, "", "take-over", "a:split"},
 		{"a take-over of one site", two, "", "take-over cluster=aa", "a@t+ends"},
+		{"a site that has handed over", failover, "", "take-over cluster=aa", "a:other-cluster"},
+		{"a take-over of two sites' guests", "a s 0; b s 0 cluster=bbbb", "", "take-over", "a:ambiguous b:ambiguous"},
 		{"this cluster's deleted volume", "a s 0 cluster=cccc", "", "", "a@s+ends"},
 		{"that beside another site", "a s 0 cluster=cccc; a u 9" + other, "", "cluster=this", "a@s"},
 		{"a primary in a split", two, "a", "", "a:split"},

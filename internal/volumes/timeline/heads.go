@@ -112,12 +112,21 @@ func (s Series) Followed(writer, identity string) *openapi.Backup {
 	return nil
 }
 
-// OfCluster returns the newest backup of a cluster whose ID begins with a text, or nil. A head comes first.
+// OfCluster returns the head of a cluster whose ID begins with a text, or nil. Only if the series has no head does a
+// cluster count whose timeline is over.
 func (s Series) OfCluster(prefix string) *openapi.Backup {
-	all := slices.Concat(s.Heads(), s.Tops())
-	isIt := func(b *openapi.Backup) bool { return strings.HasPrefix(b.ClusterID, prefix) }
-	if i := slices.IndexFunc(all, isIt); i >= 0 {
-		return all[i]
+	sites := s.Heads()
+	if len(sites) == 0 {
+		sites = s.Tops()
+	}
+	return sites.FirstOf(prefix)
+}
+
+// FirstOf returns the first backup of a cluster whose ID begins with a text, or nil.
+func (s Series) FirstOf(prefix string) *openapi.Backup {
+	if i := slices.IndexFunc(s,
+		func(b *openapi.Backup) bool { return strings.HasPrefix(b.ClusterID, prefix) }); i >= 0 {
+		return s[i]
 	}
 	return nil
 }

@@ -104,7 +104,7 @@ func TestOfClusterPrefersAHead(t *testing.T) {
 	t.Parallel()
 	s := seriesOf("a1; b2 ended; c3 ended")
 	s[1].ClusterID = "a"
-	for cluster, want := range map[string]*openapi.Backup{"a": s[0], "c": s[2], "d": nil} {
+	for cluster, want := range map[string]*openapi.Backup{"a": s[0], "c": nil, "d": nil} {
 		if got := s.OfCluster(cluster); got != want {
 			t.Errorf("cluster %s: got %+v, want %+v", cluster, got, want)
 		}

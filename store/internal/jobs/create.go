@@ -45,6 +45,8 @@ type CreateJobRequest struct {
 	NeedsTaker bool
 	// Yields has a later job cancel this job, instead of being refused because of it.
 	Yields bool
+	// Tries names a target that the job's owner should have, if any agent has it.
+	Tries string
 	// OfGuest keeps the job from owners that lack the kind jobkind.Guest.
 	OfGuest bool
 	// Request is passed to the job's owners.
@@ -182,7 +184,7 @@ func (c *jobCreation) begin(ctx context.Context, at txn.Point, restored bool) er
 		Creator:    schema.JobCreator{Name: p.Name, Groups: p.Groups, Admin: p.Is(caller.RoleAdmin)},
 		Generation: ident.Generation, DeadlineSeconds: etcd.WholeSeconds(r.Deadline), CreatedAt: time.Now().UTC(),
 	}
-	c.rec.Policy, c.rec.Yields, c.rec.OfGuest = r.Policy, r.Yields, r.OfGuest
+	c.rec.Policy, c.rec.Yields, c.rec.OfGuest, c.rec.Tries = r.Policy, r.Yields, r.OfGuest, r.Tries
 	if err := c.addTarget(); err != nil || !c.kind.Exclusive {
 		return err
 	}

@@ -103,6 +103,12 @@ func (t *Table) hasBetterAgent(failures []schema.TargetError, rec *schema.JobRec
 	return false
 }
 
+// leavesFailover reports whether an agent can't try a job's target, while another agent can.
+func (t *Table) leavesFailover(daemonID string, rec *schema.JobRecord, stores []string) bool {
+	stores = append(slices.Clone(stores), targetScheme+rec.Tries)
+	return rec.Tries != "" && t.hasAgent(jobkind.Guest, stores) && !t.takes(daemonID, jobkind.Guest, stores)
+}
+
 // IsOffered reports whether any agent has the file of a backup target.
 func (t *Table) IsOffered(name string) bool {
 	for id := range t.agents {

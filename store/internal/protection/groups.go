@@ -9,8 +9,8 @@ import (
 	"github.com/gravenio/graven/store/internal/view"
 )
 
-// guests returns all volumes on which policies work, and their groups. A guest is backed up as a whole, so each disk has
-// the policies with a target that the other disks in its role have, unless it is exempt.
+// guests returns all volumes on which policies work, and their groups. A guest is backed up as a whole, so each disk
+// has the policies with a target that the other disks in its role have, unless it is exempt.
 func (t *Table) guests() (all []volume, groups map[string][]volume) {
 	groups = t.groups()
 	merged := map[string]volume{}
@@ -38,7 +38,8 @@ func (t *Table) withGuest(v volume, group []volume) volume {
 		v.lead = min(v.lead, o.id)
 		for _, p := range t.policiesOf(o) {
 			if p.Backup != "" {
-				rec.Policies[p.Name] = view.Latest(view.Latest(rec.Policies[p.Name], o.Policies[p.Name]), v.Rec.CreatedAt)
+				rec.Policies[p.Name] = view.Latest(view.Latest(rec.Policies[p.Name], o.Policies[p.Name]),
+					v.Rec.CreatedAt)
 			}
 		}
 	}
@@ -152,8 +153,8 @@ func (v *View) Partners(volumeID string) (byPolicy map[string][]string, guest ma
 		}
 		slices.Sort(byPolicy[policy])
 	}
-	for _, o := range own { // also those that a demotion has reached first
-		if o.series() != one.series() && !one.isLeftBehind(o) && v.t.isExempt(o) == v.t.isExempt(one) {
+	for _, o := range v.t.mates(one, own) {
+		if !one.isLeftBehind(o) && (!o.Site.Discard || one.Site.Discard) {
 			guest[o.id] = o.series()
 		}
 	}

@@ -31,6 +31,8 @@ type JobRecord struct {
 	Yields bool `json:"yields,omitempty"`
 	// OfGuest says that only an owner with the kind jobkind.Guest can do the job.
 	OfGuest bool `json:"of_guest,omitempty"`
+	// Tries names a target without which the job can do, but which its owner should have.
+	Tries string `json:"tries,omitempty"`
 	// ByCaller reserves the job for its creator at first.
 	ByCaller bool `json:"by_caller,omitempty"`
 	// DeadlineSeconds is the TTL of the job's deadline; 0 if the job has none.

@@ -61,8 +61,8 @@ newest moment if the target answers within ten seconds, and says how old the
 disks are. To test a failover, use ` + "`graven volume drill`" + `.
 
 If several sites have written the guest, --force needs --of-cluster with the
-site whose disks it keeps. For a primary, --of-cluster this ends a split, and
-the guest keeps running.`,
+site whose disks it keeps. Without --force, --of-cluster this ends the splits
+of primaries, whose guests keep running, and leaves standbys alone.`,
 		Example: `  graven volume promote v1
   graven volume promote v1 --force
   graven volume promote --all --force --dry-run`,
@@ -142,7 +142,7 @@ func (r *changeOfRoles) run(ctx context.Context, dryRun bool) (err error) {
 			return fault.WithHint(context.Cause(ctx), "repeat the command to continue")
 		}
 		if first = cmp.Or(first, err); r.noWait {
-			return cmp.Or(err, r.outcome())
+			continue
 		}
 		for _, it := range guest {
 			if err != nil && !r.hasRole(ctx, it) {
@@ -151,6 +151,9 @@ func (r *changeOfRoles) run(ctx context.Context, dryRun bool) (err error) {
 				r.noteImport(ctx, it)
 			}
 		}
+	}
+	if r.noWait && len(guests) > 0 {
+		return cmp.Or(first, r.outcome())
 	}
 	if r.request.Kind == openapi.JobPromote && len(guests) > 0 {
 		if err := r.addLateFailures(ctx); err != nil {
@@ -251,7 +254,7 @@ func (r *changeOfRoles) protectionOf(ctx context.Context, it *item) *openapi.Pro
 // that a guest has got last, and the names that its disks have had last.
 func (r *changeOfRoles) addLateFailures(ctx context.Context) error {
 	want := *r.want
-	want.Force, want.OfCluster = true, recovery.ThisCluster // so it reads no target
+	want.Force, want.OfCluster = true, "" // so it reads no target
 	again, err := r.plan(ctx, &want)
 	if err != nil {
 		return err

@@ -26,7 +26,8 @@ func TestDrillOfASite(t *testing.T) {
 	second.restores("backup follow mirror --all", "[{data restored} {solo restored} {system restored}]")
 	second.awaitAfter("system", "data")
 
-	second.restores("volume drill --all --dry-run", "[{data-drill planned} {solo-drill planned} {system-drill planned}]")
+	second.restores("volume drill --all --dry-run",
+		"[{data-drill planned} {solo-drill planned} {system-drill planned}]")
 	second.restores("volume drill --all", "[{data-drill cloned} {solo-drill cloned} {system-drill cloned}]")
 	second.fails("volume drill data", "end that drill with --end")
 	drilled := second.snapshotNames("system")
@@ -75,7 +76,8 @@ func TestPolicyOfOneDiskBacksUpItsGuest(t *testing.T) {
 		return first.backups("backup ls data")[0].Snapshot != oldest &&
 			!slices.Contains(first.snapshotNames("data"), oldest)
 	})
-	if out, _, _ := first.try("volume ls --no-backup"); strings.Contains(out, "data") || !strings.Contains(out, "swap") {
+	if out, _, _ := first.try("volume ls --no-backup"); strings.Contains(out, "data") ||
+		!strings.Contains(out, "swap") {
 		t.Errorf("the volumes without a backup are:\n%s", out)
 	}
 
@@ -105,7 +107,8 @@ func TestBackupOfOneDiskTakesItsGuest(t *testing.T) {
 	s.write("system", "x")
 	out, said, _ := s.try("backup create data --no-wait -o json")
 	var job openapi.Job
-	if err := json.Unmarshal([]byte(out), &job); err != nil || job.Volume != "data" || !strings.Contains(said, "system") {
+	if err := json.Unmarshal([]byte(out), &job); err != nil || job.Volume != "data" ||
+		!strings.Contains(said, "system") {
 		t.Fatalf("the output is not the job of the named disk: %v: %s%s", err, out, said)
 	}
 	await.Until(t, "the backups of both jobs", func() bool { return len(s.backups("backup ls")) == 4 })

@@ -16,8 +16,10 @@ import (
 type demotion struct {
 	*Site
 	wasPrimary bool
-	runs       listing
-	local      history
+	// discards also holds for a disk whose earlier demotion has given it up, and that has not followed since.
+	discards bool
+	runs     listing
+	local    history
 	// final is the snapshot of an earlier attempt that still counts, or zero. owes says that a final backup is needed.
 	final Snapshot
 	owes  bool
@@ -28,25 +30,26 @@ type demotion struct {
 func (g Guest) Demote(ctx context.Context, discard bool) (made []*Backup, err error) {
 	var all []*demotion
 	for _, s := range g.inOrder() {
-		discard = discard || s.Record.Discard
-		all = append(all, &demotion{Site: s, wasPrimary: !s.Record.Standby})
+		all = append(all, &demotion{Site: s, wasPrimary: !s.Record.Standby, discards: discard || s.Record.Discard})
 	}
 	for _, d := range all {
-		if err := d.lockOut(ctx, discard); err != nil {
+		if err := d.lockOut(ctx); err != nil {
 			return nil, err
 		}
 	}
 
 	var name string
 	for _, d := range all {
-		if err := d.examine(ctx, discard); err != nil {
+		if err := d.examine(ctx); err != nil {
 			return nil, d.unfinished(err)
 		}
-		name = cmp.Or(name, d.final.Name) // the other site may have followed that moment already
+		if d.discards == discard {
+			name = cmp.Or(name, d.final.Name) // the other site may have followed that moment already
+		}
 	}
 	name = cmp.Or(name, switchName(timeline.Demoted))
-	for _, idle := range all { // a standby without writes of its own has no part in the moment
-		if !idle.owes && idle.final.Name == "" {
+	for _, idle := range all { // a standby that hands nothing over has no part in the moment
+		if (!idle.owes && idle.final.Name == "") || idle.discards != discard {
 			g = slices.DeleteFunc(slices.Clone(g), func(s *Site) bool { return s == idle.Site })
 			for _, s := range g {
 				s.Record.Guest = maps.Clone(s.Record.Guest)
@@ -55,7 +58,7 @@ func (g Guest) Demote(ctx context.Context, discard bool) (made []*Backup, err er
 		}
 	}
 	for _, d := range all {
-		b, err := d.finish(ctx, g, name, discard)
+		b, err := d.finish(ctx, g, name)
 		if made = append(made, b); err != nil {
 			return nil, d.unfinished(err)
 		}
@@ -68,12 +71,12 @@ func (d *demotion) unfinished(err error) error {
 		"with `graven volume promote "+d.Description.Name+" --force`")
 }
 
-func (d *demotion) lockOut(ctx context.Context, discard bool) (err error) {
+func (d *demotion) lockOut(ctx context.Context) (err error) {
 	if d.local, err = d.undo(ctx); err != nil {
 		return err
 	}
-	r := openapi.ReportProtectionRequest{Standby: new(true), Discard: &discard}
-	if !d.wasPrimary && !discard { // it keeps its target
+	r := openapi.ReportProtectionRequest{Standby: new(true), Discard: &d.discards}
+	if !d.wasPrimary && !d.discards { // it keeps its target
 		r.Standby = nil
 	}
 	if r.Standby != nil {
@@ -86,7 +89,7 @@ func (d *demotion) lockOut(ctx context.Context, discard bool) (err error) {
 }
 
 // examine finds out what an earlier attempt has done.
-func (d *demotion) examine(ctx context.Context, discard bool) (err error) {
+func (d *demotion) examine(ctx context.Context) (err error) {
 	if d.runs, err = d.list(ctx, d.series()); err != nil {
 		return err
 	}
@@ -118,7 +121,7 @@ func (d *demotion) examine(ctx context.Context, discard bool) (err error) {
 	default:
 		d.owes = true
 	}
-	if d.switchesElsewhere() && !discard && (d.owes || !at.isImported()) {
+	if d.switchesElsewhere() && !d.discards && (d.owes || !at.isImported()) {
 		name, first := d.Description.Name, d.Record.Target
 		return fault.WithHint(fault.Invalidf("volume %s is a standby that switches through target %s", name, first),
 			"repeat the command with --target %s; to change the target, first take the demotion back with "+
@@ -128,7 +131,7 @@ func (d *demotion) examine(ctx context.Context, discard bool) (err error) {
 }
 
 // finish writes the final backup, if the disk owes one.
-func (d *demotion) finish(ctx context.Context, g Guest, name string, discard bool) (made *Backup, err error) {
+func (d *demotion) finish(ctx context.Context, g Guest, name string) (made *Backup, err error) {
 	if !d.owes && (d.final.Name == "" || d.recorded().Snapshot == d.final.Name) {
 		return nil, nil
 	}
@@ -142,19 +145,19 @@ func (d *demotion) finish(ctx context.Context, g Guest, name string, discard boo
 		Snapshot: d.final.Name, Together: d.Record.Together, Members: d.Record.Members, Partners: w.partners,
 		Moment: w.moment, Target: d.Name, Number: cmp.Or(d.runs.backups().where(d.isOwn).newest(), &run{}).number,
 	}
-	if w.final, w.discards = true, discard; d.owes {
+	if w.final, w.discards = true, d.discards; d.owes {
 		if made, err = w.complete(ctx, nil); err != nil {
 			return nil, err
 		}
 		own.Number, own.Moment = made.number, cmp.Or(made.Moment, timeline.Alone)
 	}
-	if discard && made != nil {
+	if d.discards && made != nil {
 		d.Feedback.Infof("Snapshot %s@%s keeps the present disk.", d.Description.Name, d.final.Name)
 		if err := d.giveUp(ctx, made.run); err != nil {
 			return nil, err
 		}
 	}
-	return made, d.report(ctx, openapi.ReportProtectionRequest{Discard: &discard, Primary: own})
+	return made, d.report(ctx, openapi.ReportProtectionRequest{Discard: &d.discards, Primary: own})
 }
 
 // takeOnce returns a snapshot with the guest's name for it, unless the disk has been written since it got that name.
@@ -175,7 +178,9 @@ func (g Guest) writerOfSwitch(s *Site, of Snapshot, name string) *writer {
 	w := &writer{Site: s, of: of, moment: timeline.Named(s.Record.ClusterID, name)}
 	isHere := map[string]bool{}
 	for _, o := range g {
-		isHere[o.series()] = o != s
+		if s.Record.Together != "" && o.Record.Together == s.Record.Together { // a job may have several guests
+			isHere[o.series()] = o != s
+		}
 	}
 	for _, series := range slices.Concat(slices.Collect(maps.Keys(isHere)),
 		slices.Collect(maps.Values(s.Record.Guest))) {
@@ -186,7 +191,7 @@ func (g Guest) writerOfSwitch(s *Site, of Snapshot, name string) *writer {
 			w.moment = timeline.Alone
 		}
 	}
-	if of.Name != name || (len(g) == 1 && s.Record.Together != "") {
+	if of.Name != name || len(isHere) == 1 {
 		w.moment = timeline.Alone
 	}
 	slices.Sort(w.partners)

@@ -215,3 +215,24 @@ func (s Snapshot) isPromotion() bool {
 func (s Snapshot) isDemotion() bool {
 	return !s.isImported() && strings.HasPrefix(s.Name, timeline.Demoted)
 }
+
+// A disk that only the site which has given way ever had stays a standby with the permission to discard.
+func TestDiscardOfALeftoverDiskDoesNotSpread(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	a, b := w.pair()
+	extra := w.volume()
+	w.must(extra.discard())
+	w.must(cmp.Or(errorOf(Guest{a.write(0).site(nil), extra.site(nil)}.Demote(t.Context(), false)), b.promote(nil)))
+	w.wantOrderly(a, b)
+}
+
+func TestFailoverChoosesNoSiteThatHasHandedOver(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	a, b := w.pair()
+	c := a.standby()
+	a.record.ClusterID, b.record.ClusterID = "aa", "bb"
+	w.must(cmp.Or(a.demote(nil), b.promote(nil), b.write(0).backup(nil)))
+	w.want(c.failsOver("aa") != nil && c.record.Standby, "a former timeline has taken the place of the present one")
+}

@@ -15,7 +15,7 @@ import (
 // its own first backup, so that the series always has a head.
 
 const splitAdvice = "on the site whose writes you give up, run `graven volume demote VOLUME --discard`; if that site " +
-	"is lost, run `graven volume promote VOLUME --force --of-cluster this` on the site that goes on"
+	"is lost, run `graven volume promote VOLUME --of-cluster this` on the site that goes on"
 
 // applyEnds tells each run which ends cover it.
 func (l listing) applyEnds() {

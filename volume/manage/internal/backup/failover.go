@@ -119,7 +119,9 @@ func (g Guest) catchUpIn(ctx context.Context, cluster string) (seen map[*Site]in
 		cluster = ""
 	}
 	ways, err := g.findWays(ctx, cluster)
-	if err == nil {
+	// Standbys that have given way would each go to any site that has their disk.
+	keepsDisks := isChosen && cluster == "" && slices.ContainsFunc(g, func(s *Site) bool { return s.Record.Discard })
+	if err == nil && !keepsDisks {
 		_, err = follow(ctx, ways)
 	}
 	if err != nil && !errors.Is(err, ErrSplit) { // the records have the split
@@ -167,7 +169,7 @@ func (g Guest) settle(ctx context.Context, f Failover) error {
 		}
 		d := &s.Description
 		v := recovery.Volume{ID: d.VolumeID, Name: d.Name, Protection: s.Record, IsWritten: len(equals[s]) == 0}
-		v.Protection.Standby, v.Protection.Together = true, "" // the job's volumes are one guest
+		v.Protection.Standby = true // an earlier owner may have promoted some disks
 		for _, snapshot := range locals[s] {
 			v.Snapshots = append(v.Snapshots, recovery.Snapshot(snapshot))
 		}
@@ -183,7 +185,7 @@ func (g Guest) settle(ctx context.Context, f Failover) error {
 	var refusals []string
 	for i := range plan.Items {
 		v := &plan.Items[i]
-		if moments[v.Volume] = v.Snapshot; v.State == openapi.VerdictFailed && v.Reason != recovery.NoStandby {
+		if moments[v.Series+v.Volume] = v.Snapshot; v.State == openapi.VerdictFailed && v.Reason != recovery.NoStandby {
 			refusals = append(refusals, "volume "+v.Volume+" was not promoted: "+v.Detail)
 		}
 	}
@@ -191,7 +193,8 @@ func (g Guest) settle(ctx context.Context, f Failover) error {
 		return fault.Invalidf("%s", strings.Join(refusals, "; "))
 	}
 	for _, s := range g.standbys() {
-		if err := s.settleAt(ctx, locals[s].named(moments[s.Description.Name]), equals[s]); err != nil {
+		at := locals[s].named(moments[s.series()+s.Description.Name])
+		if err := s.settleAt(ctx, at, equals[s]); err != nil {
 			return err
 		}
 	}

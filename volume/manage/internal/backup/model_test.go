@@ -295,7 +295,7 @@ func (s *modelSite) each(r recovery.Request, job func([]*modelVolume, []openapi.
 }
 
 func (s *modelSite) eachGroup(isStandby bool, job func([]*modelVolume) error) (err error) {
-	for _, together := range []string{"g", "h"} {
+	for _, together := range []string{"g", "h", "d0", "d1", "d2", "d3"} { // a disk that has left its guest is alone
 		if group := s.where(func(v *modelVolume) bool {
 			return v.record.Together == together && v.record.Standby == isStandby
 		}); len(group) > 0 {

@@ -365,3 +365,23 @@ func TestStandbyKeepsWritesOfItsOwn(t *testing.T) {
 	w.want(errors.Is(b.follow(nil), ErrSplit) && b.disk.equals(own) &&
 		b.record.Split != "", "its writes are overwritten")
 }
+
+func TestSwitchOfTwoGuestsJoinsThemInNoMoment(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	first, second := w.volume(), w.volume()
+	first.record.Together, second.record.Together = "g", "h"
+	finals, err := Guest{first.site(nil), second.site(nil)}.Demote(t.Context(), false)
+	w.must(err)
+	w.want(len(finals[0].Partners)+len(finals[1].Partners) == 0, "the final backups list each other")
+}
+
+func TestChoiceOfThisSiteKeepsADiscardedDisk(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	a, b := w.pair()
+	w.must(cmp.Or(w.force(b), b.write(0).backup(nil), a.write(1).discard()))
+	own := a.disk.clone()
+	w.must(a.failsOver("this"))
+	w.want(a.disk.equals(own) && w.newest("v1", nil).volumeID == a.id, "the other site's disk goes on")
+}

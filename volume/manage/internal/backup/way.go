@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/gravenio/graven/internal/fault"
@@ -56,7 +57,7 @@ func (s *Site) findWay(ctx context.Context, cluster string) (w *way, err error) 
 	if cluster == "" {
 		w.choose()
 	} else if w.head = w.OfCluster(cluster); w.head == nil {
-		return nil, fault.Invalidf("target %s has no backup of volume %s by a cluster whose ID begins with %.64q",
+		return nil, fault.Invalidf("in target %s, volume %s goes on in no cluster whose ID begins with %.64q",
 			s.Name, s.Description.Name, cluster)
 	} else {
 		w.steps, w.isSure = w.Past(w.head), true
@@ -116,7 +117,10 @@ func (w *way) isCovered() bool {
 	at := w.local.anchor()
 	isListed := w.Last(func(b *openapi.Backup) bool { return b.Identity == at.identity() }) != nil
 	isOfEarlierRelease := w.number == 0 && at.isImported() && w.recorded().Target == "" && !w.switchesElsewhere()
-	return isListed || w.head.Followed == at.identity() || (w.number > 0 && w.runs.covers(w.writer, w.number)) ||
+	isTaken := w.head.TookOver || w.head.HandedOver ||
+		(w.head.Moment == "" && strings.HasPrefix(at.Name, timeline.Demoted))
+	return isListed || (isTaken && w.head.Followed == at.identity()) ||
+		(w.number > 0 && w.runs.covers(w.writer, w.number)) ||
 		(isOfEarlierRelease && w.head.HandedOver)
 }
 
