@@ -6,17 +6,15 @@ import (
 	"github.com/gravenio/graven/openapi"
 )
 
-// alarmRules says how serious a kind of alarm is, what it follows from, and how its incidents are told. In the texts,
-// {daemon}, {volume} and {log} stand for the name of the first alarm's subject, {n} for the number of alarms, and
-// {place} for their store or host.
+// alarmRules says how serious a kind of alarm is, what it follows from, and how its incidents are told. In the texts, {daemon}, {volume} and {log} stand
+// for the name of the first alarm's subject, {n} for the number of alarms, and {place} for their store or host.
 type alarmRules struct {
 	kind     openapi.AlarmKind
 	severity openapi.Severity
 	effect   effect
 	// follows has the kinds of alarms about the same log or volume that explain this one.
 	follows []openapi.AlarmKind
-	// one and many are the cause of an incident with one alarm, and with more. Without one, that is the alarm's own
-	// text.
+	// one and many are the cause of an incident with one alarm, and with more. Without one, that is the alarm's own text.
 	one, many string
 	steps     []openapi.IncidentStep
 }
@@ -54,10 +52,8 @@ var alarmKinds = []alarmRules{
 		do("etcdctl endpoint status -w table", "with your own etcd: then compact, defragment and disarm the alarm"),
 	}},
 	{kind: openapi.AlarmEtcdCorrupt, severity: critical, steps: steps{
-		do("graven cluster ls",
-			"with the built-in etcd: shows what keeps the managers from rebuilding the member that differs"),
-		do("etcdctl endpoint hashkv --cluster",
-			"with your own etcd: shows the member that differs: remove it, and add it again"),
+		do("graven cluster ls", "with the built-in etcd: shows what keeps the managers from rebuilding the member that differs"),
+		do("etcdctl endpoint hashkv --cluster", "with your own etcd: shows the member that differs: remove it, and add it again"),
 	}},
 	{
 		kind: openapi.AlarmCredentialFile, severity: critical, many: "API servers can't use {n} files with credentials",
@@ -87,14 +83,12 @@ var alarmKinds = []alarmRules{
 	{
 		kind: openapi.AlarmPublicationDown, severity: critical, effect: lostGateway,
 		one: "published volume {volume} has had no gateway", many: "{n} published volumes have had no gateway",
-		steps: steps{do("graven volume show {volume}",
-			"says why; it needs an agent with --nbd-listen, and a quorum of its log")},
+		steps: steps{do("graven volume show {volume}", "says why; it needs an agent with --nbd-listen, and a quorum of its log")},
 	},
 	{
 		kind: openapi.AlarmClientContested, severity: critical,
 		one: "several programs or machines use volume {volume} as client {place}", many: "several programs or machines use {n} volumes under one name",
-		steps: steps{do("graven volume clients {volume}",
-			"shows their addresses in turn: stop all but one, and give each machine its own certificate")},
+		steps: steps{do("graven volume clients {volume}", "shows their addresses in turn: stop all but one, and give each machine its own certificate")},
 	},
 	{
 		kind: openapi.AlarmMappingUnconfirmed, severity: critical,
@@ -114,13 +108,11 @@ var alarmKinds = []alarmRules{
 	{
 		kind: openapi.AlarmVolumeWritesFail, severity: critical, effect: failing,
 		one: "the store is full", many: "the store is full",
-		steps: steps{do("graven volume snapshot ls {volume}",
-			"shows what deleting snapshots frees; or add space to the store")},
+		steps: steps{do("graven volume snapshot ls {volume}", "shows what deleting snapshots frees; or add space to the store")},
 	},
 	{
 		kind: openapi.AlarmLogUnavailable, severity: critical, effect: stalled, many: "{n} logs have too few complete replicas",
-		steps: steps{do("graven log show {log}", "shows what each replica lacks"),
-			do("graven volume show {volume}", "shows what each replica lacks")},
+		steps: steps{do("graven log show {log}", "shows what each replica lacks"), do("graven volume show {volume}", "shows what each replica lacks")},
 	},
 	{
 		kind: openapi.AlarmVolumeUnavailable, severity: critical, effect: stalled, many: "{n} volumes have no complete copy that can be read",
@@ -128,14 +120,12 @@ var alarmKinds = []alarmRules{
 	},
 	{
 		kind: openapi.AlarmVolumeDamaged, severity: critical, one: "volume {volume} has blocks that can't be read", many: "{n} volumes have blocks that can't be read",
-		steps: steps{do("graven volume check {volume}",
-			"lists the damage: put these objects back, or write the blocks again")},
+		steps: steps{do("graven volume check {volume}", "lists the damage: put these objects back, or write the blocks again")},
 	},
 	{
 		kind: openapi.AlarmVolumeStore, severity: warning, effect: unstored, follows: alarmKindList{openapi.AlarmVolumeWritesFail, openapi.AlarmVolumeUnavailable},
 		one: "requests to the store have been failing", many: "requests to the store have been failing",
-		steps: steps{do("graven volume show {volume}",
-			"shows how much data is waiting for the store; make the store reachable, or free space there")},
+		steps: steps{do("graven volume show {volume}", "shows how much data is waiting for the store; make the store reachable, or free space there")},
 	},
 	{
 		kind: openapi.AlarmVolumeWritesWait, severity: critical, effect: stalled,
@@ -153,8 +143,7 @@ var alarmKinds = []alarmRules{
 	},
 	{
 		kind: openapi.AlarmLogDegraded, severity: warning, effect: degraded, follows: alarmKindList{openapi.AlarmReplicaMissing, openapi.AlarmReplicaSuspect},
-		many: "{n} logs have replicas that are incomplete or misplaced", steps: steps{do("graven operator ls",
-			"shows the repairs, and what they wait for")},
+		many: "{n} logs have replicas that are incomplete or misplaced", steps: steps{do("graven operator ls", "shows the repairs, and what they wait for")},
 	},
 	{
 		kind: openapi.AlarmVolumeCopies, severity: warning, effect: degraded, many: "{n} volumes have too few complete, independent copies",
@@ -168,14 +157,12 @@ var alarmKinds = []alarmRules{
 	{
 		kind: openapi.AlarmVolumeUnreconciled, severity: warning,
 		one: "etcd was restored, and volume {volume} has not been compared with its store", many: "etcd was restored, and {n} volumes have not been compared with their stores",
-		steps: steps{do("graven volume reconcile",
-			"on a host that reaches the stores; until then, lists may be out of date")},
+		steps: steps{do("graven volume reconcile", "on a host that reaches the stores; until then, lists may be out of date")},
 	},
 	{
 		kind: openapi.AlarmVolumeUnstored, severity: warning,
 		one: "volume {volume} has had no gateway to store its newest writes", many: "{n} volumes have had no gateway to store their newest writes",
-		steps: steps{do("graven volume serve {volume}",
-			"moves the log's writes to the store; stop the gateway afterwards if no guest needs the volume")},
+		steps: steps{do("graven volume serve {volume}", "moves the log's writes to the store; stop the gateway afterwards if no guest needs the volume")},
 	},
 	{
 		kind: openapi.AlarmVolumeSplit, severity: critical,
@@ -242,13 +229,11 @@ var alarmKinds = []alarmRules{
 	},
 	{
 		kind: openapi.AlarmDaemonFlapping, severity: warning, many: "{n} daemons are flapping",
-		steps: steps{do("graven events ls --daemon {daemon}", "shows when"),
-			do("journalctl -u graven-agent", "on its host: shows why")},
+		steps: steps{do("graven events ls --daemon {daemon}", "shows when"), do("journalctl -u graven-agent", "on its host: shows why")},
 	},
 	{
 		kind: openapi.AlarmDaemonUnhealthy, severity: warning, many: "{n} daemons report that their media are slow, full or broken",
-		steps: steps{do("journalctl -u graven-agent", "on its host: shows why"),
-			do("graven daemon drain {daemon}", "moves its replicas elsewhere")},
+		steps: steps{do("journalctl -u graven-agent", "on its host: shows why"), do("graven daemon drain {daemon}", "moves its replicas elsewhere")},
 	},
 	{
 		kind: openapi.AlarmOperatorsBraked, severity: warning,
@@ -264,13 +249,11 @@ var alarmKinds = []alarmRules{
 	}},
 	{
 		kind: openapi.AlarmHostManager, severity: warning, many: "the managers on {n} hosts have problems",
-		steps: steps{do("graven cluster ls", "shows what each manager fails to do"),
-			do("journalctl -u graven-manager", "on its host: shows why")},
+		steps: steps{do("graven cluster ls", "shows what each manager fails to do"), do("journalctl -u graven-manager", "on its host: shows why")},
 	},
 	{
 		kind: openapi.AlarmCertificate, severity: warning, many: "{n} certificates expire soon or have expired",
-		steps: steps{do("graven ca issue --help",
-			"shows how to renew a certificate; copy the new files over the old ones")},
+		steps: steps{do("graven ca issue --help", "shows how to renew a certificate; copy the new files over the old ones")},
 	},
 	{
 		kind: openapi.AlarmKeyToken, severity: warning, many: "{n} tokens for the key service expire soon",
@@ -288,16 +271,14 @@ var alarmKinds = []alarmRules{
 		kind: openapi.AlarmQuarantine, severity: warning, many: "{n} daemons have quarantined replicas, which match no log's record",
 		steps: steps{do("graven daemon show {daemon}", "lists them")},
 	},
-	{kind: openapi.AlarmOperatorsPaused, severity: warning,
-		steps: steps{do("graven events ls --kind operators-paused", "shows who paused them")}},
+	{kind: openapi.AlarmOperatorsPaused, severity: warning, steps: steps{do("graven events ls --kind operators-paused", "shows who paused them")}},
 	{
 		kind: openapi.AlarmVolatileMedia, severity: warning, many: "several store disks or pools are in memory",
 		steps: steps{do("graven daemon ls", "shows the media; move these pools to disks, unless this is intended")},
 	},
 	{
 		kind: openapi.AlarmReplacement, severity: openapi.SeverityInfo, effect: replacing, many: "{n} replicas are being replaced",
-		follows: alarmKindList{openapi.AlarmLogUnavailable,
-			openapi.AlarmLogDegraded}, steps: steps{do("graven operator ls", "shows the progress")},
+		follows: alarmKindList{openapi.AlarmLogUnavailable, openapi.AlarmLogDegraded}, steps: steps{do("graven operator ls", "shows the progress")},
 	},
 }
 
