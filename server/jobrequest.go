@@ -95,8 +95,10 @@ func (s *Server) jobRequest(b openapi.JobRequest) (store.CreateJobRequest, error
 		}
 	}
 	var tries string
-	if b.Force && !b.AsIs {
+	if b.Force {
 		tries, _ = s.targetOfSites(volumes) // a failover needs no target
+	} else if b.Kind == openapi.JobBackup && b.Snapshot != "" {
+		tries = b.Target // the previous release records no moment that fits those of the guest's other disks
 	}
 	return store.CreateJobRequest{
 		Kind: string(b.Kind), Volumes: volumes, Creates: creates, From: snapshotOf(b.From), Snapshot: b.Snapshot, SizeBytes: b.SizeBytes,

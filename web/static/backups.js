@@ -5,7 +5,7 @@ import { el } from "./dom.js";
 import { choice } from "./fields.js";
 import { ago, clock, count, dim, named, now, own, tag } from "./format.js";
 import { fitOneJob, job, together } from "./forms.js";
-import { get, hasEnded, pause, randomID, refusal, send } from "./requests.js";
+import { get, inTurns, hasEnded, pause, randomID, refusal, send } from "./requests.js";
 
 export const backupsOf = (/** @type {Volume} */ v) => v.protection?.backups ?? [];
 
@@ -93,6 +93,15 @@ function guestsOf(volumes) {
     many for one moment. Select the disks of fewer guests.`);
 }
 
+// withGuests adds the other disks of the volumes' guests.
+/** @param {Volume[]} volumes @returns {Promise<Volume[]>} */
+async function withGuests(volumes) {
+  const records = await inTurns(volumes.filter(groupOf), (v) => get(`v1/volumes/${v.volume_id}/protection`));
+  const missing = new Set(records.flatMap((p) => Object.keys(p.guest ?? {})));
+  for (const v of volumes) missing.delete(v.volume_id);
+  return [...volumes, ...await inTurns([...missing], (id) => get(`v1/volumes/${id}`))];
+}
+
 const SNAPSHOT_MS = 30_000;
 
 // snapshotOf returns the name for a snapshot of a guest's disks, and a function that takes it once. That function stops
@@ -120,8 +129,8 @@ function snapshotOf(disks) {
 
 /** @type {Forms} */
 export const backupForms = {
-  async backup({ volumes }) {
-    const { items } = await get("v1/targets");
+  async backup({ volumes: selected }) {
+    const [{ items }, volumes] = await Promise.all([get("v1/targets"), withGuests(selected)]);
     const targets = items.filter((t) => t.daemons.length);
     if (!items.length) throw new Error("No agent has a backup target. Create one with graven target init.");
     if (!targets.length) throw new Error("No backup target is available. The page Backups says why.");
@@ -135,7 +144,7 @@ export const backupForms = {
       title: `Back up ${named(volumes)}`, submit: "Back up",
       text: [
         "This takes a snapshot, and sends what has changed since the newest backup. No policy deletes this backup.",
-        volumes.some(groupOf) && `The selected disks of a group are taken at one moment. Select all of a guest's disks,
+        volumes.some(groupOf) && `All disks of a guest are taken at one moment,
           because the restore of a group takes only a moment that all of them have. Keep this page open until it has
           sent all requests. The group's snapshot, backup:…, stays even if its backup fails.`,
       ],

@@ -213,8 +213,9 @@ func (p *planner) refuseBackups(d *disk) {
 		d.fail(damagedBackup, "the manifest of its newest backup is damaged: for the backup before it, add --at %s",
 			d.newest().time.UTC().Format(time.RFC3339))
 	case len(d.states) == 0:
-		d.fail(tooYoung, "it has no backup that old, and its oldest is of %s: choose a later time, or leave it out "+
-			"with --except %s", words.Time(append(slices.Clone(d.past), d.backups...)[0].TakenAt), d.label())
+		d.fail(tooYoung, "it has no backup that old, and its oldest is of %s: choose a later time, name a former "+
+			"site with --of-cluster, or leave it out with --except %s", words.Time(append(slices.Clone(d.past),
+			d.backups...)[0].TakenAt), d.label())
 	case d.at < 0:
 	case at.backup.Damaged && !p.SkipDamage && !d.hasSnapshot():
 		d.fail(damagedBackup, "its backup of %s was found damaged: `graven backup verify %s` reads it again; if the "+

@@ -168,7 +168,8 @@ func checkPlans(t *testing.T, action openapi.RecoveryAction, cases []planCase) {
 		}
 		if action == openapi.RecoveryRestore {
 			r.Target = "offsite"
-		} else if action == openapi.RecoveryFollow {
+		}
+		if action == openapi.RecoveryFollow {
 			r.Policy = "nightly"
 		}
 		if caller != "" {

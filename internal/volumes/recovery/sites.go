@@ -178,7 +178,7 @@ func (p *planner) choosePast(d *disk) {
 	isPrimary := d.volume != nil && !d.volume.Protection.Standby
 	if p.cluster != "" {
 		chosen := d.backups.OfCluster(p.cluster)
-		if p.InPlace && isPrimary { // it is an ordinary write, and so may bring back any site's data
+		if (p.InPlace && isPrimary) || (!p.At.IsZero() && !p.TakeOver) { // neither ends a timeline
 			chosen = cmp.Or(chosen, d.backups.Tops().FirstOf(p.cluster))
 		}
 		heads = where(timeline.Series{chosen}, func(b *openapi.Backup) bool { return b != nil })

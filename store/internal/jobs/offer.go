@@ -239,7 +239,7 @@ func (t *Table) offersJob(id string, r *ClaimJobRequest, claimant string) bool {
 		return false
 	case r.DaemonID != "":
 		return !n.noAgent && ReachesAll(r.Stores, n.stores) && !row.rests() && t.unavailableFor(row.Rec) == "" &&
-			!t.hasBetterAgent(r.TargetErrors, row.Rec, n.stores) && !t.leavesFailover(r.DaemonID, row.Rec, n.stores)
+			!t.hasBetterAgent(r.TargetErrors, row.Rec, n.stores) && !t.leavesToGuestAgent(r.DaemonID, row.Rec, n.stores)
 	case r.VolumeID != "":
 		return n.gateway != "" && n.gateway == r.WriterID
 	}

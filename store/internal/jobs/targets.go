@@ -103,10 +103,19 @@ func (t *Table) hasBetterAgent(failures []schema.TargetError, rec *schema.JobRec
 	return false
 }
 
-// leavesFailover reports whether an agent can't try a job's target, while another agent can.
-func (t *Table) leavesFailover(daemonID string, rec *schema.JobRecord, stores []string) bool {
+// leavesToGuestAgent reports whether an agent lacks the target that a job tries, or the kind jobkind.Guest, while
+// another agent has both.
+func (t *Table) leavesToGuestAgent(daemonID string, rec *schema.JobRecord, stores []string) bool {
 	stores = append(slices.Clone(stores), targetScheme+rec.Tries)
-	return rec.Tries != "" && t.hasAgent(jobkind.Guest, stores) && !t.takes(daemonID, jobkind.Guest, stores)
+	if rec.Tries == "" || t.takes(daemonID, jobkind.Guest, stores) {
+		return false
+	}
+	for id, a := range t.agents {
+		if t.takes(id, jobkind.Guest, stores) && accessTo(rec.Target, a.rec.TargetErrors) == writable {
+			return true
+		}
+	}
+	return false
 }
 
 // IsOffered reports whether any agent has the file of a backup target.

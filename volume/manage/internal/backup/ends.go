@@ -82,15 +82,16 @@ func (t *Target) look(ctx context.Context, runs listing, since int64) (*sight, e
 func (s *Site) look(ctx context.Context, runs listing, since int64) (*sight, error) {
 	v, err := s.Target.look(ctx, runs, since)
 	for _, top := range v.Tops() {
-		h := &v.backupOf(top).header
-		isParted := hasLeft(&s.Description, h.Volume.Owner, h.Source) ||
-			hasLeft(&h.Volume, s.Description.Owner, s.Record.Source)
-		// A standby says that it lacks the right.
+		isParted := s.isPartedFrom(&v.backupOf(top).header)
 		if isParted && (!s.Record.Standby || top.VolumeID != s.formerPrimary()) {
 			return s.look(ctx, runs.where(func(r *run) bool { return r.volumeID != top.VolumeID }), since)
 		}
 	}
 	return v, err
+}
+
+func (s *Site) isPartedFrom(h *header) bool {
+	return hasLeft(&s.Description, h.Volume.Owner, h.Source) || hasLeft(&h.Volume, s.Description.Owner, s.Record.Source)
 }
 
 func (v *sight) backupOf(b *openapi.Backup) *Backup {
@@ -135,8 +136,13 @@ func (t *Target) keepEnds(ctx context.Context, runs listing) error {
 
 // settle follows each backup. It stores the ends that the volume owes, and raises or clears the alarm of a split.
 func (w *writer) settle(ctx context.Context, runs listing, made *manifest) error {
-	owed := w.owedEnds(runs, made)
-	for _, r := range owed {
+	for _, r := range w.owedEnds(runs, made) {
+		switch h, err := w.header(ctx, r); {
+		case unlessDamage(err) != nil:
+			return err
+		case w.isPartedFrom(&h): // whoever has lost a volume has no say in its timelines
+			continue
+		}
 		if err := w.putEnd(ctx, r.series, r.volumeID, r.number, endSuffix); err != nil {
 			return err
 		}
@@ -162,14 +168,19 @@ func (w *writer) settle(ctx context.Context, runs listing, made *manifest) error
 	return w.reportSplit(ctx, "another site has written it, too ("+timeline.Describe(rivals)+")")
 }
 
-// owedEnds returns the runs that the volume's timeline has taken the place of, and that no end covers yet. A handover
-// through another target has taken all that this target had of the former primary.
+// owedEnds returns the runs that the volume's timeline has taken the place of, and that no end covers yet.
+//
+// If the fork has come from another target, the volume's first backup in this one ends what the former primary had
+// written before the fork. After a handover that is all. Otherwise the times of that primary's own snapshots tell, as
+// in [way.isAhead].
 func (w *writer) owedEnds(runs listing, made *manifest) (owed listing) {
 	isFirst := len(w.runs.backups().where(func(r *run) bool { return w.isOwn(r) && !r.ended })) == 0
 	fork := w.recorded()
+	forkedAt := w.timeOf(cmp.Or(w.local.named(fork.Snapshot), Snapshot{Name: fork.Snapshot}))
 	for _, r := range runs.backups().where(func(r *run) bool { return !r.ended && r.name < made.name }) {
 		isOfSource := r.volumeID == w.formerPrimary() && fork.Name != ""
-		isHandedOver := isOfSource && made.HandedOver && isFirst && fork.Target != w.Name && fork.Target != ""
+		isHandedOver := isOfSource && isFirst && fork.Target != w.Name && fork.Target != "" &&
+			(made.HandedOver || (made.TookOver && !r.time.After(forkedAt)))
 		isFork := (made.TookOver || made.HandedOver) &&
 			(r.identity == made.Followed || (isOfSource && fork.Target == w.Name && r.number <= fork.Number))
 		isOwnFinal := w.isOwn(r) && r.identity == w.local.anchor().identity() && r.identity != made.identity

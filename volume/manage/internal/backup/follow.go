@@ -58,35 +58,45 @@ func (g Guest) findWays(ctx context.Context, cluster string) (ways []*way, _ err
 	return ways, nil
 }
 
-// follow stops at the first disk that fails. So the last disk always has a moment that the others have had, too.
-func follow(ctx context.Context, ways []*way) (imported []*Backup, _ error) {
+// follow goes on after a disk that fails only with the disks of other moments. So the last disk of a moment always has
+// one that its partners have had, too.
+func follow(ctx context.Context, ways []*way) (imported []*Backup, first error) {
 	var disks timeline.Disks
 	for _, w := range ways {
 		disks.Add(w.series(), w.steps.Points())
+	}
+	failed := map[string]bool{} // by series
+	fail := func(w *way, err error) {
+		first, failed[w.series()] = cmp.Or(first, err), true
+		for _, series := range cmp.Or(w.to, &Backup{}).Partners {
+			failed[series] = true
+		}
 	}
 	for _, w := range ways {
 		if i := disks.Newest(w.series()); i >= 0 {
 			w.to = w.backupOf(w.steps[i])
 		}
 		if err := w.prepare(ctx); err != nil {
-			return nil, err
+			fail(w, err)
 		}
 	}
 	for _, w := range ways {
 		if w.to == nil || w.hasFollowed(w.to.run) {
 			continue
 		}
-		if err := w.take(ctx); err != nil {
-			return imported, err
+		if failed[w.series()] ||
+			slices.ContainsFunc(w.to.Partners, func(series string) bool { return failed[series] }) {
+			fail(w, nil)
+		} else if err := w.take(ctx); err != nil {
+			fail(w, err)
+		} else {
+			imported = append(imported, w.to)
 		}
-		imported = append(imported, w.to)
 	}
 	for _, w := range ways {
-		if err := w.noteLeaving(ctx, ways); err != nil {
-			return imported, err
-		}
+		first = cmp.Or(first, w.noteLeaving(ctx, ways))
 	}
-	return imported, nil
+	return imported, first
 }
 
 // prepare refuses what would stop the guest's import halfway, and keeps policies from deleting its backup.

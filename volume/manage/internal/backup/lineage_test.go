@@ -8,6 +8,7 @@ import (
 
 	caller "github.com/gravenio/graven/internal/auth/identity"
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/volumes/timeline"
 	"github.com/gravenio/graven/volume/internal/feedback"
 )
 
@@ -310,4 +311,32 @@ func TestFormerPrimaryLearnsTheGroupOfThePromotion(t *testing.T) {
 	w.must(cmp.Or(b.write(0).backup(nil), b.write(1).backup(nil), a.follow(nil)))
 	got := a.record.Primary
 	w.want(got.Together == "second" && *cmp.Or(got.PromotedIn, new("")) == "first", "got %+v", got)
+}
+
+func TestFormerOwnerEndsNoTimeline(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	a := w.emptyVolume()
+	a.owner = "ann"
+	w.must(a.write(0).backup(nil))
+	b := a.standby()
+	a.owner = "bob"
+	w.must(cmp.Or(a.write(1).backup(nil), w.force(b)))
+	w.must(errorOf(b.write(2).site(nil).TakeOver(t.Context(), b.snapshots[len(b.snapshots)-1].ID.String())))
+	heads := timeline.Of(Listed(w.backups())).Heads()
+	w.want(heads.Newest(a.id) != nil, "the present owner's backups have ended")
+}
+
+func TestDiskThatHasLeftStopsNoOtherStandby(t *testing.T) {
+	t.Parallel()
+	for left := range 2 {
+		w := newWorld(t)
+		primaries, standbys := w.guestPair()
+		primaries[0].record.Partners, primaries[1].record.Partners = nil, nil
+		primaries[left].owner, standbys[left].owner = "bob", "ann"
+		w.must(w.backUpGuest(primaries...))
+		_, err := Guest{standbys[0].site(nil), standbys[1].site(nil)}.Follow(t.Context())
+		w.want(err != nil &&
+			standbys[1-left].disk.equals(primaries[1-left].disk), "the other standby lags, after %v", err)
+	}
 }

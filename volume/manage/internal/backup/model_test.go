@@ -270,7 +270,8 @@ func (s *modelSite) plan(r recovery.Request) (guests [][]openapi.Verdict, refusa
 	for _, v := range p.Items {
 		if v.State == openapi.VerdictPlanned {
 			byGuest[v.Group] = append(byGuest[v.Group], v)
-		} else if v.State == openapi.VerdictFailed {
+		}
+		if v.State == openapi.VerdictFailed {
 			refusal = cmp.Or(refusal, fmt.Errorf("%s: %s: %s", v.Volume, v.Reason, v.Detail))
 		}
 	}

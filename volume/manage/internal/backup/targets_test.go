@@ -166,3 +166,18 @@ func TestSplitEndsWithItsTarget(t *testing.T) {
 	backUp("vault")
 	w.want(a.record.Split != "", "the new target raises no alarm")
 }
+
+func TestFailoverEndsItsPrimaryInEachTarget(t *testing.T) {
+	t.Parallel()
+	for _, isAhead := range []bool{false, true} {
+		w, vault := newWorld(t), newWorld(t)
+		a, b := w.pair()
+		w.must(cmp.Or(a.backupTo(vault), a.write(0).backup(nil)))
+		if isAhead {
+			w.must(a.write(1).backupTo(vault))
+		}
+		w.must(cmp.Or(b.failsOver(""), b.write(2).backupTo(vault)))
+		w.want((b.record.Split != "") == isAhead, "the other target is ahead: %v; the split: %q", isAhead,
+			b.record.Split)
+	}
+}
