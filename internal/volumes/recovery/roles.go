@@ -85,11 +85,12 @@ func (p *planner) joinMates(d *disk) {
 	if p.bySeries[d.series] != d {
 		return
 	}
+	isNative := func(v *Volume) bool { return !v.Protection.Standby && v.Protection.Followed == "" }
 	isAlone := func(v *Volume) bool { return p.isExempt(v) && !v.Protection.Standby && len(v.Protection.Backups) == 0 }
 	for _, mate := range p.guestOfToday(v) {
 		o := p.bySeries[mate.series()]
-		isRecorded := mate.Protection.Standby && v.Protection.Standby && p.Action != openapi.RecoveryDemote &&
-			v.recorded().Members != nil && mate.recorded().Members != nil
+		isRecorded := (mate.Protection.Standby || v.Protection.Standby) && p.Action != openapi.RecoveryDemote &&
+			((v.recorded().Members != nil && mate.recorded().Members != nil) || isNative(v) || isNative(mate))
 		if o.volume == mate && !p.excepts(o) && !isRecorded && isAlone(v) == isAlone(mate) {
 			join(d, o)
 		}

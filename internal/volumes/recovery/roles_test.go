@@ -44,6 +44,10 @@ func TestForcedPromotion(t *testing.T) {
 		{"a chosen site", "", a + "got=s split=yes" + b + "got=s", "force cluster=bb", "a@newest b@newest"},
 		{"discarded writes", "", "a standby got=s discard", "force", "a:split"},
 		{"a user's update", "", a + "got=s" + b + "got=s; job follow a", "force", "a@s b@s"},
+		{
+			"a local disk in their group", "", a + "got=s" + b + "got=s; c group=vm backups=offsite", "force volumes=a",
+			"a@s b@s c:not-chosen",
+		},
 		{"half a promotion", "", promoted + b + "got=s", "force", "a:present b@s"},
 		{
 			"a disk that has gone on since", "", promoted + b + "got=s,t", "force",

@@ -91,10 +91,11 @@ func (v volume) hasLost(o volume) bool {
 
 // isLeftBehind reports whether another volume of the group still follows another site, although this volume is written
 // here. That standby has none of this volume's moments, so it would hold the restores of the whole guest back. A volume
-// that has just been demoted follows no site yet, and the standbys of one promotion have not lost each other.
+// that has just been demoted follows no site yet, and the standbys of one promotion have not lost each other. A disk
+// that only a site which has given way ever had finds no site to follow.
 func (v volume) isLeftBehind(o volume) bool {
 	follows := o.Rec.Standby && o.Site.Primary != nil && o.Site.Primary.ClusterID != ""
-	return follows && (!v.Rec.Standby || v.hasLost(o))
+	return (follows && (!v.Rec.Standby || v.hasLost(o))) || (o.Site.Discard && !v.Site.Discard)
 }
 
 func (v volume) series() string { return cmp.Or(v.Site.Series, v.id) }
@@ -154,7 +155,7 @@ func (v *View) Partners(volumeID string) (byPolicy map[string][]string, guest ma
 		slices.Sort(byPolicy[policy])
 	}
 	for _, o := range v.t.mates(one, own) {
-		if !one.isLeftBehind(o) && (!o.Site.Discard || one.Site.Discard) {
+		if !one.isLeftBehind(o) {
 			guest[o.id] = o.series()
 		}
 	}

@@ -149,6 +149,6 @@ func TestMutationOfSites(t *testing.T) {
 			"if d.discards && made != nil {", "if false {"),
 		rule("a restore takes over only when it is told to", plans+"sites.go", "p.TakeOver || (len(heads)",
 			"true || (len(heads)"),
-		rule("a past ends at its fork", timelines+"heads.go", "	slices.Reverse(past)\n	return past", "	return s"),
+		rule("a past ends at its fork", timelines+"heads.go", "slices.Reverse(past)", "past = s"),
 	})
 }
