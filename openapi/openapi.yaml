@@ -8688,6 +8688,7 @@ components:
         handed_over: {type: boolean, description: It had then followed the final backup of another volume.}
         took_over: {type: boolean, description: 'It has taken the place of the volume that it had followed, by a switch or a failover.'}
         source_id: {type: string, description: The `volume_id` of the backup that its volume had followed last.}
+        fork_number: {type: integer, format: int64, description: The `number` up to which the backups of `source_id` are in its past.}
         number: {type: integer, format: int64, description: It orders the backups of the series in this target.}
         moment: {type: string, description: 'The same text for the backups of a guest''s disks that fit together; absent before 0.13.0.'}
         ended: {type: boolean, description: 'Another site has taken over from this backup or a later one of its volume, or these were given up.'}

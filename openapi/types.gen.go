@@ -1737,6 +1737,9 @@ type Backup struct {
 	// Followed The `identity` of the backup that its volume had followed last.
 	Followed string `json:"followed,omitempty,omitzero"`
 
+	// ForkNumber The `number` up to which the backups of `source_id` are in its past.
+	ForkNumber int64 `json:"fork_number,omitempty,omitzero"`
+
 	// Frozen The guest was frozen for the snapshot. Only lists have this and the next members.
 	Frozen bool `json:"frozen,omitempty,omitzero"`
 

@@ -140,17 +140,21 @@ func (j *job) failOver(ctx context.Context, t *openTarget, guest backup.Guest) e
 	return guest.Force(ctx, f)
 }
 
-// openInTime waits only briefly for a target that has failed before, because the guests of a whole site may follow.
+// silenceTime is how long a failover remembers that a target has not answered.
+const silenceTime = 2 * time.Minute
+
+// openInTime waits only briefly for a target that has just failed, because the guests of a whole site may follow.
 func (m *Manager) openInTime(ctx context.Context, name string) (*backup.Target, error) {
 	patience := backup.Patience
-	if _, wasSilent := m.silent.Load(name); wasSilent {
+	last, _ := m.silent.Load(name)
+	if at, _ := last.(time.Time); time.Since(at) < silenceTime {
 		patience = time.Second
 	}
 	soon, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	target, err := m.openTarget(soon, name)
 	if err != nil {
-		m.silent.Store(name, true)
+		m.silent.Store(name, time.Now())
 		return nil, err
 	}
 	m.silent.Delete(name)

@@ -78,7 +78,7 @@ type Manager struct {
 	asJobs   bool // see WithJobs
 	targets  targetfile.Folder
 	offered  *offeredTargets // nil unless the manager is an agent's
-	silent   *sync.Map       // has the names of the targets that have not answered the last failover
+	silent   *sync.Map       // by their names, when targets have last failed a failover
 }
 
 // New checks the options. It does not connect.

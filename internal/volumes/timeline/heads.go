@@ -95,11 +95,11 @@ func (s Series) Past(at *openapi.Backup) (past Series) {
 	return past
 }
 
-// forkOf returns the fork of a backup's timeline, whose oldest backup is first. If the final backup of a handover is
-// deleted, the backup before it takes its place.
+// forkOf returns the fork of a backup's timeline, whose oldest backup is first. If the target lacks the fork, the
+// backup before it takes its place.
 func (s Series) forkOf(b, first *openapi.Backup) *openapi.Backup {
 	return cmp.Or(s.Followed(b.VolumeID, b.Followed), s.Last(func(o *openapi.Backup) bool {
-		return b.HandedOver && o.VolumeID == b.SourceID && o.Number < first.Number
+		return o.VolumeID == b.SourceID && (o.Number <= b.ForkNumber || (b.HandedOver && o.Number < first.Number))
 	}))
 }
 

@@ -6725,6 +6725,11 @@ export interface components {
             source_id?: string;
             /**
              * Format: int64
+             * @description The `number` up to which the backups of `source_id` are in its past.
+             */
+            fork_number?: number;
+            /**
+             * Format: int64
              * @description It orders the backups of the series in this target.
              */
             number?: number;

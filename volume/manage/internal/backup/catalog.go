@@ -54,7 +54,7 @@ func Listed(backups []*Backup) []openapi.Backup {
 			one.Ended, one.DiscardNumber = true, cmp.Or(b.discardNumber, b.number)
 		}
 		one.SnapshotAt, one.PromotedAt, one.HandedOver = b.SnapshotAt, b.PromotedAt, b.HandedOver
-		one.FirstBackupAt, one.Salvaged = b.FirstBackupAt, b.Salvaged
+		one.FirstBackupAt, one.Salvaged, one.ForkNumber = b.FirstBackupAt, b.Salvaged, b.ForkNumber
 		if b.Together != "" || len(b.Partners) > 0 {
 			one.Members, one.Partners, one.BackedUp = b.Members, ifAny(b.Partners), b.BackedUp
 		}

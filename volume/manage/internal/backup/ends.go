@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gravenio/graven/internal/volumes/recovery"
 	"github.com/gravenio/graven/internal/volumes/timeline"
 	"github.com/gravenio/graven/openapi"
 )
@@ -168,23 +169,29 @@ func (w *writer) settle(ctx context.Context, runs listing, made *manifest) error
 	return w.reportSplit(ctx, "another site has written it, too ("+timeline.Describe(rivals)+")")
 }
 
-// owedEnds returns the runs that the volume's timeline has taken the place of, and that no end covers yet.
-//
-// If the fork has come from another target, the volume's first backup in this one ends what the former primary had
-// written before the fork. After a handover that is all. Otherwise the times of that primary's own snapshots tell, as
-// in [way.isAhead].
-func (w *writer) owedEnds(runs listing, made *manifest) (owed listing) {
-	isFirst := len(w.runs.backups().where(func(r *run) bool { return w.isOwn(r) && !r.ended })) == 0
+// forkNumber is for the first backup of a timeline in a target. If the fork has come from another target, all that the
+// former primary has here is before a handover. Otherwise the times of that primary's own snapshots tell, as in
+// [way.isAhead].
+func (w *writer) forkNumber() int64 {
 	fork := w.recorded()
+	if fork.Name != "" && fork.Target == w.Name && fork.Number > 0 {
+		return fork.Number
+	}
 	forkedAt := w.timeOf(cmp.Or(w.local.named(fork.Snapshot), Snapshot{Name: fork.Snapshot}))
+	isElsewhere := fork.Name != "" && fork.Target != w.Name && fork.Target != ""
+	return cmp.Or(w.runs.backups().where(func(r *run) bool {
+		isBefore := isElsewhere && (recovery.IsHandedOver(&w.Record) || !r.time.After(forkedAt))
+		return r.volumeID == w.formerPrimary() && (r.identity == w.Record.Followed || isBefore)
+	}).newest(), &run{}).number
+}
+
+// owedEnds returns the runs that the volume's timeline has taken the place of, and that no end covers yet.
+func (w *writer) owedEnds(runs listing, made *manifest) (owed listing) {
 	for _, r := range runs.backups().where(func(r *run) bool { return !r.ended && r.name < made.name }) {
-		isOfSource := r.volumeID == w.formerPrimary() && fork.Name != ""
-		isHandedOver := isOfSource && isFirst && fork.Target != w.Name && fork.Target != "" &&
-			(made.HandedOver || (made.TookOver && !r.time.After(forkedAt)))
 		isFork := (made.TookOver || made.HandedOver) &&
-			(r.identity == made.Followed || (isOfSource && fork.Target == w.Name && r.number <= fork.Number))
+			(r.identity == made.Followed || (r.volumeID == w.formerPrimary() && r.number <= made.ForkNumber))
 		isOwnFinal := w.isOwn(r) && r.identity == w.local.anchor().identity() && r.identity != made.identity
-		if isOwnFinal || (w.isForeign(r) && (isFork || isHandedOver || r.number <= w.endsUntil)) {
+		if isOwnFinal || (w.isForeign(r) && (isFork || r.number <= w.endsUntil)) {
 			owed = append(slices.DeleteFunc(owed, func(o *run) bool { return o.volumeID == r.volumeID }), r)
 		}
 	}

@@ -59,6 +59,8 @@ type header struct {
 	HandedOver bool `json:"handed_over,omitempty"`
 	// TookOver says that the volume has taken the place of the writer of Followed, by a switch or a failover.
 	TookOver bool `json:"took_over,omitempty"`
+	// ForkNumber is the number in this target up to which the backups of Source are in the past of this one, or 0.
+	ForkNumber int64 `json:"fork_number,omitempty"`
 	// Moment is the same in the backups of a guest's disks that fit together; "" before 0.13.0.
 	Moment string `json:"moment,omitempty"`
 	// Discarded says of a final backup that the user has given its writes up, and not handed them over.

@@ -175,8 +175,8 @@ func (w *writer) newManifest(size int64, parent *manifest) *manifest {
 	}}
 }
 
-// addPromotion records when, and in which group, the volume's current term as a primary has begun. The user may delete
-// the snapshot of the promotion, so each backup also takes that from the one before it. No timeline depends on it.
+// addPromotion records when, where and in which group the volume's timeline has begun. The user may delete
+// the snapshot of the promotion, so each backup also takes that from the one before it.
 func (w *writer) addPromotion(ctx context.Context, to *header) error {
 	last := w.local.last(func(s Snapshot) bool {
 		return s.isImported() ||
@@ -188,12 +188,15 @@ func (w *writer) addPromotion(ctx context.Context, to *header) error {
 	if w.Record.Followed == "" {
 		return nil
 	}
-	to.PromotedIn = new(w.Record.Together)
+	to.PromotedIn, to.ForkNumber = new(w.Record.Together), w.forkNumber()
 	previous := w.runs.backups().where(w.isOwn).newest()
 	if previous == nil {
 		return nil
 	}
 	h, err := w.header(ctx, previous)
+	if h.Followed == w.Record.Followed && previous.discardNumber == 0 {
+		to.ForkNumber = h.ForkNumber
+	}
 	if !h.Final && h.Followed == w.Record.Followed {
 		to.PromotedIn = h.PromotedIn
 		if h.PromotedAt.After(to.PromotedAt) {

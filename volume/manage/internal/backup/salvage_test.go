@@ -3,7 +3,6 @@ package backup
 import (
 	"context"
 	"io"
-	"maps"
 	"strings"
 	"testing"
 	"time"
@@ -135,8 +134,6 @@ func TestSalvageTakesNothingFromADrill(t *testing.T) {
 		w.rot(b, 0)
 		if isFollowedDeleted {
 			w.must(w.rm(nil, followed))
-			// Its past is unknown.
-			maps.DeleteFunc(want.cells, func(cell uint64, _ byte) bool { return cell < perRegion })
 		} else {
 			w.rot(followed, 0)
 		}

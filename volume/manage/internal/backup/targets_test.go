@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gravenio/graven/internal/volumes/timeline"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -179,5 +180,19 @@ func TestFailoverEndsItsPrimaryInEachTarget(t *testing.T) {
 		w.must(cmp.Or(b.failsOver(""), b.write(2).backupTo(vault)))
 		w.want((b.record.Split != "") == isAhead, "the other target is ahead: %v; the split: %q", isAhead,
 			b.record.Split)
+	}
+}
+
+// Retention deletes a fork sooner or later, and a second target may never have had it.
+func TestPastGoesOnWithoutTheFork(t *testing.T) {
+	t.Parallel()
+	w, vault := newWorld(t), newWorld(t)
+	a, b := w.pair()
+	w.must(cmp.Or(a.backupTo(vault), a.write(0).backup(nil), b.failsOver(""), b.write(1).backupTo(vault)))
+	w.must(cmp.Or(w.rm(nil, w.backups()[1]), a.write(2).backup(nil), b.write(3).backup(nil)))
+	for _, in := range []*world{w, vault} {
+		series := timeline.Of(Listed(in.backups()))
+		past := series.Past(series.Newest(b.id))
+		w.want(past[0] == series[0] && past[1].VolumeID == b.id, "the past lacks the first backup, or has a stale one")
 	}
 }
