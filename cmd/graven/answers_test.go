@@ -22,7 +22,7 @@ func TestPlainAnswers(t *testing.T) {
 		"volume create V3 --size 1G --store " + folder:               `must be in lower case: "v3", not "V3"`,
 		"volume create v3 --size 1G --capacity 4G --store " + folder: `each needs 4096.1 MiB, and none has that: d1 has 3967.9 MiB, d2 has .* free`,
 		"volume show V1": `must be in lower case: "v1", not "V1"`,
-		"volume ls":      `(?s)MASTER KEY\n.*writes wait .* \d+ s old +- +none +-\n.*lost on h1`,
+		"volume ls":      `(?s)GUEST\n.*writes wait .* \d+ s old +- +none +- +-\n.*lost on h1`,
 		"volume stop v1": "systemctl stop graven-volume@NAME",
 		"stop":           "Ctrl-C or SIGTERM stops",
 		"ps":             "did you mean daemon ls or log ls or volume ls",

@@ -27,7 +27,7 @@ const (
 func NewDemote(a *ui.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "demote [NAME]...",
-		Short: "Make a guest's disks standbys, so that the other site can take over",
+		Short: "Make a guest a standby, so that the other site can take over",
 		Long: `Lock gateways out of the disks of a guest, and write their final backups. Stop
 the guest and its gateways first. Then promote the guest on the other site; no
 write is lost. A volume's name stands for its whole guest. The command can be

@@ -21,6 +21,8 @@ type truth struct {
 	writers []*modelVolume
 	// ranWith has the contents that one site has had at one time.
 	ranWith map[[2]content]bool
+	// beside has the series that the site of a write had. A guest that runs without a disk fits any past of that disk.
+	beside map[content][]string
 	// saved has the backups in the first target by their objects, and moments the snapshots taken with each snapshot.
 	saved   map[string]savedBackup
 	moments map[string][]string
@@ -61,7 +63,8 @@ func newTruth(m *model, counts map[string]int) *truth {
 		saved: map[string]savedBackup{}, moments: map[string][]string{}, excused: map[content]bool{},
 		discarded: map[content]bool{}, began: map[content]bool{}, handedOver: map[content]int{},
 		sawSplit: map[*modelVolume]bool{}, forgot: map[string]bool{}, commands: map[*modelSite]*command{},
-		counts: counts, hasRun: map[*modelSite]bool{}, rehearsals: map[*modelVolume]string{},
+		counts: counts, beside: map[content][]string{},
+		hasRun: map[*modelSite]bool{}, rehearsals: map[*modelVolume]string{},
 	}
 }
 
@@ -88,6 +91,9 @@ func (t *truth) write(v *modelVolume) {
 	t.parents, t.writers = append(t.parents, v.holds()), append(t.writers, v)
 	v.disk.size = uint64(len(t.parents)-1) * cellSize
 	t.hasRun[v.site] = true
+	for _, o := range v.site.volumes {
+		t.beside[v.holds()] = append(t.beside[v.holds()], o.series())
+	}
 	t.m.say("%s writes %d to %s in %s", v.site.cluster, v.holds(), v.name, v.record.Together)
 	t.runs(v)
 }

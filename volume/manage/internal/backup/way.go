@@ -105,7 +105,7 @@ func (w *way) choose() {
 	})
 	switch {
 	case w.isSure:
-	case len(heads) > 1, len(heads) == 0 && isHome && isGivenUp && w.number > 0 && len(w.Series) > 0:
+	case len(heads) > 1, len(heads) == 0 && isHome && isGivenUp && len(w.Series) > 0:
 		w.doubt = w.DescribeSplit()
 	case w.head != nil && isHome && !w.Record.Discard && cmp.Or(w.recorded().Target, w.Name) == w.Name:
 		w.doubt = "it has writes that the site which goes on may lack (" + timeline.Describe(heads) + ")"
